@@ -14,20 +14,20 @@ export async function run(): Promise<BenchResult> {
   const definition: unknown = JSON.parse(
     readFileSync(join(import.meta.dirname, '../dist/workflows/backup.asl.json'), 'utf8'),
   );
-  const world = { vault: new MemoryVault(), keys: generateKeys(), protocol: toyProtocol };
+  const fixture = { vault: new MemoryVault(), keys: generateKeys(), protocol: toyProtocol };
   const ours: number[] = [];
   const peer: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     peer.push(
       await measureSeconds(async () => {
-        const steps = createToySteps(world, buildToyRun(`bare-${round}`));
+        const steps = createToySteps(fixture, buildToyRun(`bare-${round}`));
         await steps.claim();
         await steps.capture();
         await steps.seal();
       }),
     );
     const slot = buildToyRun(`engine-${round}`);
-    const { ports } = createToySteps(world, slot);
+    const { ports } = createToySteps(fixture, slot);
     const captures = { ...ports.captures, stop: async () => {} };
     ours.push(
       await measureSeconds(() =>

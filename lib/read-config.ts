@@ -7,7 +7,7 @@ import type { Config } from '../src/config/schema.ts';
 import { parseWithSourceMap } from '../src/config/source-map.ts';
 import { decodeText } from '../src/core/decode-text.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
-import { MAX_CONFIG_BYTES } from '../src/core/input/limits.ts';
+import { MAX_CONFIG_BYTES } from '../src/core/input-limits.ts';
 
 /** Reads a config file, and passes it to `make`, parsed and as it was written. Throws like `withConciseErrors`. */
 export const withConfigFile = <T>(

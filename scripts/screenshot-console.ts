@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PROGRAM } from '../test/support/cli/world.ts';
+import { PROGRAM } from '../test/support/cli/fixture.ts';
 import { launchChromium, openBlankPage } from '../test/support/console/browser.ts';
 import { startConsoleProgram } from '../test/support/console/program.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { MachinesHere } from '../../test/features/lightning/vault/machine-here.ts';
+import { MachinesFixture } from '../../test/features/lightning/vault/fixture.ts';
 import { findVersitygw, startVersitygw } from '../../test/support/emulators/versitygw.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, computePercentile } from '../support/lightning.ts';
@@ -25,7 +25,7 @@ export async function run(): Promise<BenchResult> {
   try {
     await client.send(new CreateBucketCommand({ Bucket: 'nodes' }));
     const vault = createS3Vault({ client, bucket: 'nodes', account: s3.account });
-    await using machines = await MachinesHere.in(folder, vault);
+    await using machines = await MachinesFixture.in(folder, vault);
     const node = await machines.start('one');
     const ours: number[] = [];
     const bare: number[] = [];

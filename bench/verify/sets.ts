@@ -14,10 +14,10 @@ const LIMIT_SECONDS = 3;
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-sets-'));
   try {
-    const world = { vault: new MemoryVault(), keys: generateKeys() };
+    const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     const files = [] as string[];
-    for (let n = 0; n < SETS; n++) await runToyBackup(world, `slot-${n}`);
-    for (const [key, body] of world.vault.objects) {
+    for (let n = 0; n < SETS; n++) await runToyBackup(fixture, `slot-${n}`);
+    for (const [key, body] of fixture.vault.objects) {
       const file = join(folder, key);
       mkdirSync(dirname(file), { recursive: true });
       writeFileSync(file, body);
@@ -29,7 +29,7 @@ export async function run(): Promise<BenchResult> {
     const started = performance.now();
     const report = await verifyVault({
       vault: createFolderVault(folder),
-      publicKeys: [world.keys.publicKey],
+      publicKeys: [fixture.keys.publicKey],
       lookupProtocol: () => toyProtocol,
       depth: 'structure',
     });

@@ -1,7 +1,7 @@
 import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { recordResults } from '../../src/vault/evidence/records.ts';
+import { recordResults } from '../../src/vault/evidence.ts';
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
 import { toRetentionResults } from '../../src/vault/sets/retention-results.ts';

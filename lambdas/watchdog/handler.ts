@@ -2,7 +2,7 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { createKeyInspector, findKeyUnusableReason } from '../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
-import { createTopologyReader } from '../../src/aws/replication/topology.ts';
+import { createTopologyReader } from '../../src/aws/replication-topology.ts';
 import { fetchSecretVersionOrFault } from '../../src/aws/secret-states.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';

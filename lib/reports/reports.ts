@@ -2,7 +2,7 @@ import { Duration } from 'aws-cdk-lib';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
 import { type ReportSettings, writeReport } from '../../lambdas/write-report/contract.ts';
-import { getReportPolicy } from '../../src/config/reports/policy.ts';
+import { getReportPolicy } from '../../src/config/report-policy.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { getReportRoleName } from '../../src/core/deployed-names.ts';
 import type { PeriodUnit } from '../../src/core/report/period.ts';

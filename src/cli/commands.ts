@@ -118,7 +118,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     entry(
       'rotation',
       'check that a Canton or Splice node’s new key is backed up before its old key is revoked',
-      () => import('./commands/rotation/rotation.ts'),
+      () => import('./commands/rotation.ts'),
     ),
     ...Object.entries(ledgers).map(([name, { title, commands }]) =>
       entry(name, `commands for ${title}: ${commands.join(', ')}`, () => import('./commands/ledger-commands.ts')),

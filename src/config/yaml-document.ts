@@ -13,7 +13,7 @@ import {
   type Node,
   Parser,
 } from 'yaml';
-import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES, MAX_EXPANDED_CONFIG_VALUES } from '../core/input/limits.ts';
+import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES, MAX_EXPANDED_CONFIG_VALUES } from '../core/input-limits.ts';
 
 /** A problem with the text of a config. `pos` begins with its offset. */
 export interface TextProblem {

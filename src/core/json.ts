@@ -1,4 +1,4 @@
-import { MAX_JSON_DEPTH } from './input/limits.ts';
+import { MAX_JSON_DEPTH } from './input-limits.ts';
 
 /**
  * Parses JSON, or returns undefined if the input is none or is nested too deeply. The parser's error is dropped on

@@ -1,7 +1,7 @@
 import type { Agent, IncomingMessage, RequestOptions, request } from 'node:http';
 import { isNativeError } from 'node:util/types';
 import { getErrorCode, LedgerholdError } from '../core/errors.ts';
-import { MAX_HTTP_RESPONSE_BYTES } from '../core/input/limits.ts';
+import { MAX_HTTP_RESPONSE_BYTES } from '../core/input-limits.ts';
 import {
   BodyTooLarge,
   EncodedBody,

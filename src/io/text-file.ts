@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { decodeText } from '../core/decode-text.ts';
-import { MAX_TEXT_FILE_BYTES } from '../core/input/limits.ts';
+import { MAX_TEXT_FILE_BYTES } from '../core/input-limits.ts';
 import { FileTooLarge } from './file-errors.ts';
 
 /** Reads a user-supplied text file, in any encoding that `decodeText` supports. Rejects with `FileTooLarge`. */

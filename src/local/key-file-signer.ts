@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { decodeText } from '../core/decode-text.ts';
 import { defineError, getErrorCode } from '../core/errors.ts';
-import { MAX_SIGNING_KEY_BYTES } from '../core/input/limits.ts';
+import { MAX_SIGNING_KEY_BYTES } from '../core/input-limits.ts';
 import type { Signer } from '../core/ports.ts';
 import { computeKeyFingerprint, isP256 } from '../io/signatures.ts';
 import { createFile } from '../io/system/replace-file.ts';

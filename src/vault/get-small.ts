@@ -1,4 +1,4 @@
-import { MAX_VAULT_DOCUMENT_BYTES } from '../core/input/limits.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../core/input-limits.ts';
 import { NoSuchKey, ObjectTooLarge, type Vault } from '../core/vault.ts';
 
 /** Implements `Vault.get` with `Vault.read`: buffers a whole object in memory, up to a size limit. */

@@ -4,7 +4,7 @@ import type { Manifest } from '../core/sets/manifest.ts';
 import { isInFuture } from '../core/time/future.ts';
 import { type RecordedSchedule, ScheduleRecord } from '../core/time/recorded-schedule.ts';
 import { putSigned } from './documents.ts';
-import type { EvidenceReader, EvidenceWriter } from './evidence/records.ts';
+import type { EvidenceReader, EvidenceWriter } from './evidence.ts';
 import { getScheduleKey, getSchedulesPrefix, parseKeyNumber } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
 import { readManifestsNewestFirst } from './sets/newest.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/age.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
-import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';
 
 interface Listener {
   readonly port: number;
@@ -123,13 +123,13 @@ nodes:
     const yaml = good.replace(from, to);
     expect(yaml).not.toBe(good);
     const before = { calls: there.calls, files: await readdir(folder) };
-    const said = await cli(yaml, ['backup']);
-    expect(said).toMatchObject({ status: 2, json: { ok: false, code: 'CONFIG_INVALID' } });
-    const { name, message = '', remedy } = said.json.error ?? {};
+    const result = await cli(yaml, ['backup']);
+    expect(result).toMatchObject({ status: 2, json: { ok: false, code: 'CONFIG_INVALID' } });
+    const { name, message = '', remedy } = result.json.error ?? {};
     expect({ name, remedy }).toEqual({ name: 'ConfigInvalid', remedy: expect.stringMatching(/\w/) });
     expect(message).toMatch(new RegExp(`ledgerhold\\.yaml${place.source} `));
     expect(message).toMatch(says);
-    expect(said.stdout + said.stderr).not.toMatch(/sentinel/i);
+    expect(result.stdout + result.stderr).not.toMatch(/sentinel/i);
     expect({ calls: there.calls, files: await readdir(folder) }).toEqual(before);
   });
 

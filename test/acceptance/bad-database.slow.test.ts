@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/standing.ts';
-import { type CliFixture, startCliFixture } from '../support/cli/world.ts';
+import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
+import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/vault-state.ts';
+import { installMockPgDump } from '../support/mock-pg-dump.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { installMockPgDump } from '../support/stand-in.ts';
 
 const changed = (url: string, change: (url: URL) => void): string => {
   const parsed = new URL(url);
@@ -12,19 +12,19 @@ const changed = (url: string, change: (url: URL) => void): string => {
 };
 
 describeWithPostgres('a database that cannot be dumped', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let before: VaultState;
   beforeAll(async () => {
-    world = await startCliFixture({ megabytes: 4 });
-    expect(await world.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
-    before = await readVaultState(world);
+    fixture = await startCliFixture({ megabytes: 4 });
+    expect(await fixture.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
+    before = await readVaultState(fixture);
     expect(before).toMatchObject({ proof: '0 PROVEN', sets: [expect.any(String)] });
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   async function nextSucceeds(slot: string): Promise<void> {
-    expect((await world.run(['backup', '--slot', slot])).json).toMatchObject({ ok: true, code: 'SEALED', fence: 2 });
-    const after = await readVaultState(world);
+    expect((await fixture.run(['backup', '--slot', slot])).json).toMatchObject({ ok: true, code: 'SEALED', fence: 2 });
+    const after = await readVaultState(fixture);
     expect(after).toMatchObject({ proof: '0 PROVEN', sets: [...before.sets, expect.any(String)] });
     before = after;
   }
@@ -44,11 +44,11 @@ describeWithPostgres('a database that cannot be dumped', () => {
     ['another program’s database', (url) => Object.assign(url, { pathname: '/postgres' }), 1, 'WrongDatabase'],
   ])('%s ends the run by name, shows nothing, and the next run succeeds', async (what, change, status, name) => {
     const slot = what.replaceAll(/[^a-z]+/g, '-');
-    const env = { PARTICIPANT_DB_URL: changed(world.network.participantUrl, change) };
-    const said = await world.run(['backup', '--slot', slot], env);
-    expectFailure(said, status, name);
-    expect(said.stdout + said.stderr).not.toContain('sentinel-pw');
-    expectNothingVisible(before, await readVaultState(world));
+    const env = { PARTICIPANT_DB_URL: changed(fixture.network.participantUrl, change) };
+    const result = await fixture.run(['backup', '--slot', slot], env);
+    expectFailure(result, status, name);
+    expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
+    expectNothingVisible(before, await readVaultState(fixture));
     await nextSucceeds(slot);
   });
 
@@ -74,11 +74,17 @@ describeWithPostgres('a database that cannot be dumped', () => {
     'a pg_dump %s ends the run with 4, stores nothing of it, and the next run succeeds',
     async (what, script, name) => {
       const slot = what.replaceAll(' ', '-');
-      await installMockPgDump(join(world.folder, slot), world.network.server.tools, script);
-      const yaml = world.yaml.replace('{ env: PARTICIPANT_DB_URL }', `{ env: PARTICIPANT_DB_URL }, tools: ./${slot}`);
-      const said = await world.run(['backup', '--slot', slot, '--config', await world.config('tools.yaml', yaml)]);
-      expectFailure(said, 4, name);
-      const after = await readVaultState(world);
+      await installMockPgDump(join(fixture.folder, slot), fixture.network.server.tools, script);
+      const yaml = fixture.yaml.replace('{ env: PARTICIPANT_DB_URL }', `{ env: PARTICIPANT_DB_URL }, tools: ./${slot}`);
+      const result = await fixture.run([
+        'backup',
+        '--slot',
+        slot,
+        '--config',
+        await fixture.config('tools.yaml', yaml),
+      ]);
+      expectFailure(result, 4, name);
+      const after = await readVaultState(fixture);
       expectNothingVisible(before, after);
       expect(after.files.filter((file) => file.includes(`runs/${slot}/`) && file.includes('participant.dump'))).toEqual(
         [],

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/standing.ts';
-import { type CliFixture, readText, startCliFixture } from '../support/cli/world.ts';
+import { type CliFixture, readText, startCliFixture } from '../support/cli/fixture.ts';
+import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/vault-state.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
 const mount = (...args: string[]): boolean => spawnSync('mount', args).status === 0;
@@ -25,34 +25,34 @@ const describeWithMounts: typeof describeWithPostgres = (await canMount())
 const MIB = 2 ** 20;
 
 describeWithMounts('a vault on a disk of its own', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let disk: string;
   let vault: string;
   let config: string;
   let before: VaultState;
-  const backup = (slot: string) => world.run(['backup', '--slot', slot, '--config', config]);
+  const backup = (slot: string) => fixture.run(['backup', '--slot', slot, '--config', config]);
 
   beforeAll(async () => {
-    world = await startCliFixture({ megabytes: 1 });
-    disk = join(world.folder, 'disk');
+    fixture = await startCliFixture({ megabytes: 1 });
+    disk = join(fixture.folder, 'disk');
     vault = join(disk, 'vault');
     await mkdir(disk);
     expect(mount('-t', 'tmpfs', '-o', 'size=96m', 'tmpfs', disk)).toBe(true);
-    config = await world.config('disk.yaml', world.yaml.replace('./vault', './disk/vault'));
+    config = await fixture.config('disk.yaml', fixture.yaml.replace('./vault', './disk/vault'));
     expect(await backup('good')).toMatchObject({ status: 0 });
   });
   afterAll(async () => {
     unmount(disk);
-    await world.stop();
+    await fixture.stop();
   });
   beforeEach(async () => {
-    before = await readVaultState(world, vault);
+    before = await readVaultState(fixture, vault);
     expect(before.proof).toBe('0 PROVEN');
   });
 
   async function nextSucceeds(slot: string): Promise<void> {
     expect((await backup(slot)).json).toMatchObject({ ok: true, code: 'SEALED' });
-    const after = await readVaultState(world, vault);
+    const after = await readVaultState(fixture, vault);
     expect(after).toMatchObject({ proof: '0 PROVEN', sets: [...before.sets, expect.any(String)] });
   }
 
@@ -71,13 +71,13 @@ describeWithMounts('a vault on a disk of its own', () => {
       const slot = `room-${room}`;
       const empty = await fill(room);
       try {
-        const said = await backup(slot);
-        expectFailure(said, 4, 'VaultUnavailable');
-        expect(said.json.error?.message).toMatch(/ENOSPC/);
+        const result = await backup(slot);
+        expectFailure(result, 4, 'VaultUnavailable');
+        expect(result.json.error?.message).toMatch(/ENOSPC/);
       } finally {
         await empty();
       }
-      expectNothingVisible(before, await readVaultState(world, vault));
+      expectNothingVisible(before, await readVaultState(fixture, vault));
       await nextSucceeds(slot);
     },
   );
@@ -85,23 +85,24 @@ describeWithMounts('a vault on a disk of its own', () => {
   test('mounted read-only, the run ends with 4, changes no byte, and the next run succeeds', async () => {
     expect(mount('-o', 'remount,ro', disk)).toBe(true);
     try {
-      const said = await backup('read-only');
-      expectFailure(said, 4, 'VaultUnavailable');
-      expect(said.json.error?.remedy).toMatch(/read-write/);
+      const result = await backup('read-only');
+      expectFailure(result, 4, 'VaultUnavailable');
+      expect(result.json.error?.remedy).toMatch(/read-write/);
     } finally {
       mount('-o', 'remount,rw', disk);
     }
-    expect(await readVaultState(world, vault)).toEqual(before);
+    expect(await readVaultState(fixture, vault)).toEqual(before);
     await nextSucceeds('read-only');
   });
 
   test('read-only, it can still be verified, listed and shown', async () => {
     mount('-o', 'remount,ro', disk);
     try {
-      expect(await readVaultState(world, vault)).toEqual(before);
-      const doors = [['sets'], ['show', 'latest'], ['status'], ['plan'], ['verify']];
-      for (const verb of doors) expect(await world.run([...verb, '--config', config])).toMatchObject({ status: 0 });
-      const { status, json } = await world.run(['doctor', '--config', config]);
+      expect(await readVaultState(fixture, vault)).toEqual(before);
+      const commands = [['sets'], ['show', 'latest'], ['status'], ['plan'], ['verify']];
+      for (const verb of commands)
+        expect(await fixture.run([...verb, '--config', config])).toMatchObject({ status: 0 });
+      const { status, json } = await fixture.run(['doctor', '--config', config]);
       expect({ status, findings: json['findings'] }).toMatchObject({
         status: 4,
         findings: expect.arrayContaining([expect.objectContaining({ check: 'vault', level: 'fail' })]),
@@ -113,27 +114,27 @@ describeWithMounts('a vault on a disk of its own', () => {
 });
 
 describeWithPostgres('a vault that is no folder', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   test('but a file is refused with 5, and the file is left alone', async () => {
-    await writeFile(join(world.folder, 'a-file'), 'precious');
-    const config = await world.config('file.yaml', world.yaml.replace('./vault', './a-file'));
-    expectFailure(await world.run(['backup', '--config', config]), 5, 'VaultUnfit');
-    expect(await world.run(['doctor', '--config', config])).toMatchObject({ status: 5 });
+    await writeFile(join(fixture.folder, 'a-file'), 'precious');
+    const config = await fixture.config('file.yaml', fixture.yaml.replace('./vault', './a-file'));
+    expectFailure(await fixture.run(['backup', '--config', config]), 5, 'VaultUnfit');
+    expect(await fixture.run(['doctor', '--config', config])).toMatchObject({ status: 5 });
     // An empty vault proves nothing.
-    expect(await world.run(['verify', '--config', config])).toMatchObject({ status: 3 });
-    expect(await readText(world, 'a-file')).toBe('precious');
+    expect(await fixture.run(['verify', '--config', config])).toMatchObject({ status: 3 });
+    expect(await readText(fixture, 'a-file')).toBe('precious');
   });
 
   test('but another network’s vault is refused with 2 before anything is asked of the node', async () => {
-    expect(await world.run(['backup', '--slot', 'first'])).toMatchObject({ status: 0 });
-    const asked = world.validator.requestCount;
-    const config = await world.config('other.yaml', world.yaml.replace('network: acme', 'network: other'));
-    expectFailure(await world.run(['backup', '--slot', 'second', '--config', config]), 2, 'ForeignVault');
-    expect(world.validator.requestCount).toBe(asked);
+    expect(await fixture.run(['backup', '--slot', 'first'])).toMatchObject({ status: 0 });
+    const asked = fixture.validator.requestCount;
+    const config = await fixture.config('other.yaml', fixture.yaml.replace('network: acme', 'network: other'));
+    expectFailure(await fixture.run(['backup', '--slot', 'second', '--config', config]), 2, 'ForeignVault');
+    expect(fixture.validator.requestCount).toBe(asked);
   });
 });

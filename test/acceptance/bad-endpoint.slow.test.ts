@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { EndpointFault } from '../../src/cli/demo/network/validator-endpoint.ts';
-import { readVaultState, type VaultState } from '../support/cli/standing.ts';
-import { type CliFixture, type ProgramResult, startCliFixture } from '../support/cli/world.ts';
+import { type CliFixture, type ProgramResult, startCliFixture } from '../support/cli/fixture.ts';
+import { readVaultState, type VaultState } from '../support/cli/vault-state.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 
@@ -28,30 +28,30 @@ const WRONG_AUTH: readonly (readonly [what: string, from: RegExp, to: string, na
 ];
 
 describeWithPostgres('a validator whose endpoint does not do what it should', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let before: VaultState;
   beforeAll(async () => {
-    world = await startCliFixture();
-    expect(await world.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
-    before = await readVaultState(world);
+    fixture = await startCliFixture();
+    expect(await fixture.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
+    before = await readVaultState(fixture);
     expect(before).toMatchObject({ proof: '0 PROVEN', sets: [expect.any(String)] });
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   /** Starts a backup, and resolves once the endpoint has answered it with `fault`. */
   async function failing(fault: EndpointFault, slot: string, config = 'ledgerhold.yaml') {
-    const { requestCount } = world.validator;
-    world.validator.fail(fault);
-    const said = world.run(['backup', '--slot', slot, '--config', config]);
+    const { requestCount } = fixture.validator;
+    fixture.validator.fail(fault);
+    const result = fixture.run(['backup', '--slot', slot, '--config', config]);
     try {
       await pollUntilDefined(
-        async () => world.validator.requestCount > requestCount || undefined,
+        async () => fixture.validator.requestCount > requestCount || undefined,
         `a request for ${slot}`,
       );
     } finally {
-      world.validator.fail(undefined);
+      fixture.validator.fail(undefined);
     }
-    return { said };
+    return { result };
   }
 
   const outcome = ({ status, json: { ok, code, error } }: ProgramResult) => ({ status, ok, code, name: error?.name });
@@ -59,9 +59,9 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
 
   /** The databases of these runs are sealed and proven, and the next run has the identities too. */
   async function expectDatabasesOf(runs: number): Promise<void> {
-    const next = await world.run(['backup', '--slot', `after-${before.sets.length}`]);
+    const next = await fixture.run(['backup', '--slot', `after-${before.sets.length}`]);
     expect(next.json).toMatchObject({ ok: true, code: 'SEALED', identities: { state: 'held' } });
-    const after = await readVaultState(world);
+    const after = await readVaultState(fixture);
     expect(after.proof).toBe('0 PROVEN');
     expect(after.sets).toEqual([...before.sets, ...Array.from({ length: runs + 1 }, () => expect.any(String))]);
     before = after;
@@ -70,9 +70,9 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
   test('each fault costs a set its identities alone, and is named', async () => {
     const runs: Promise<ProgramResult>[] = [];
     for (const [fault] of FAULTS) {
-      const { said } = await failing(fault, fault);
-      runs.push(said);
-      if (fault !== 'stall') await said;
+      const { result } = await failing(fault, fault);
+      runs.push(result);
+      if (fault !== 'stall') await result;
     }
     const outcomes = (await Promise.all(runs)).map(outcome);
     expect(FAULTS.map(([fault], n) => [fault, outcomes[n]])).toEqual(
@@ -82,25 +82,25 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
   });
 
   test('another participant’s identities are no reason to lose the databases', async () => {
-    const registered = `protocol: splice\n    participant: ${world.network.who.id}`;
-    const config = await world.config('registered.yaml', world.yaml.replace('protocol: splice', registered));
-    const ofRegistered = await (await failing('foreign', 'registered', config)).said;
-    const knownByDatabase = await (await failing('foreign', 'known-by-its-database')).said;
-    for (const said of [ofRegistered, knownByDatabase])
-      expect(outcome(said)).toEqual(withoutIdentities('ForeignParticipant'));
+    const registered = `protocol: splice\n    participant: ${fixture.network.who.id}`;
+    const config = await fixture.config('registered.yaml', fixture.yaml.replace('protocol: splice', registered));
+    const ofRegistered = await (await failing('foreign', 'registered', config)).result;
+    const knownByDatabase = await (await failing('foreign', 'known-by-its-database')).result;
+    for (const result of [ofRegistered, knownByDatabase])
+      expect(outcome(result)).toEqual(withoutIdentities('ForeignParticipant'));
     await expectDatabasesOf(2);
   });
 
   test('wrong settings of the token server are named, before anything is asked of the validator', async () => {
-    const { requestCount } = world.validator;
+    const { requestCount } = fixture.validator;
     for (const [what, from, to, name] of WRONG_AUTH) {
-      const yaml = world.yaml.replace(from, to.replace('VALIDATOR', world.validator.url));
-      const args = ['backup', '--slot', what.replaceAll(' ', '-'), '--config', await world.config('auth.yaml', yaml)];
-      const said = await world.run(args, { WRONG_SECRET: 'sentinel-secret' });
-      expect([what, outcome(said)]).toEqual([what, withoutIdentities(name)]);
-      expect(said.stdout + said.stderr).not.toContain('sentinel-secret');
+      const yaml = fixture.yaml.replace(from, to.replace('VALIDATOR', fixture.validator.url));
+      const args = ['backup', '--slot', what.replaceAll(' ', '-'), '--config', await fixture.config('auth.yaml', yaml)];
+      const result = await fixture.run(args, { WRONG_SECRET: 'sentinel-secret' });
+      expect([what, outcome(result)]).toEqual([what, withoutIdentities(name)]);
+      expect(result.stdout + result.stderr).not.toContain('sentinel-secret');
     }
-    expect(world.validator.requestCount).toBe(requestCount);
+    expect(fixture.validator.requestCount).toBe(requestCount);
     await expectDatabasesOf(WRONG_AUTH.length);
   });
 });

@@ -29,7 +29,7 @@ describeWithRecordings('the databases of a real Canton network', () => {
   const positions = () => JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'));
   let server: ThrowawayPostgres;
   let identity = '';
-  let world: Omit<BackupFixture, 'yaml' | 'env'>;
+  let fixture: Omit<BackupFixture, 'yaml' | 'env'>;
   let vault: MemoryVault;
 
   beforeAll(async () => {
@@ -37,7 +37,7 @@ describeWithRecordings('the databases of a real Canton network', () => {
     const age = await generateAgeIdentity();
     identity = age.identity;
     vault = new MemoryVault();
-    world = { vault, keys: generateKeys(), encryption: createAgeEncryption([age.recipient]) };
+    fixture = { vault, keys: generateKeys(), encryption: createAgeEncryption([age.recipient]) };
     const admin = await connectPostgres(server.url('postgres'));
     for (const set of ['a', 'b']) {
       for (const component of COMPONENTS) {
@@ -60,7 +60,7 @@ describeWithRecordings('the databases of a real Canton network', () => {
   const backup = (set: 'a' | 'b', slot: string) =>
     runBackupInProcess(
       {
-        ...world,
+        ...fixture,
         env: Object.fromEntries(COMPONENTS.map((each) => [each.toUpperCase(), server.url(`${set}_${each}`)])),
         yaml: `
 network: recorded
@@ -80,7 +80,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
   const prove = (sets?: string[]) =>
     verifyVault({
       vault,
-      publicKeys: [world.keys.publicKey],
+      publicKeys: [fixture.keys.publicKey],
       lookupProtocol: getProtocol,
       depth: 'bytes' as const,
       ...(sets && { sets }),

@@ -34,7 +34,7 @@ describeWithPostgres(`${ROUNDS} backups of a validator at work`, () => {
   let stop: (() => Promise<void>)[] = [];
   let yaml = '';
   let identity = '';
-  let world: Omit<BackupFixture, 'vault'>;
+  let fixture: Omit<BackupFixture, 'vault'>;
 
   beforeAll(async () => {
     network = await startPostgresDemoNetwork();
@@ -63,7 +63,7 @@ nodes:
       validator-app: { postgres: { url: { env: APP } } }
       participant: { postgres: { url: { env: PARTICIPANT } } }
 `;
-    world = {
+    fixture = {
       yaml,
       env: { SECRET, APP: network.appUrl, PARTICIPANT: network.participantUrl },
       keys: generateKeys(),
@@ -81,7 +81,7 @@ nodes:
   async function prove(vault: MemoryVault) {
     return verifyVault({
       vault,
-      publicKeys: [world.keys.publicKey],
+      publicKeys: [fixture.keys.publicKey],
       lookupProtocol: getProtocol,
       depth: 'bytes' as const,
       deep: (proof, manifest) =>
@@ -95,7 +95,7 @@ nodes:
 
   test(`${ROUNDS} ordered runs give ${ROUNDS} sets that the deep proof holds for`, async () => {
     const vault = new MemoryVault();
-    for (const slot of slots) await runBackupInProcess({ ...world, vault, before: oneIngestion }, slot);
+    for (const slot of slots) await runBackupInProcess({ ...fixture, vault, before: oneIngestion }, slot);
     const report = await prove(vault);
     expect(report.sets.flatMap(({ findings }) => findings)).toEqual([]);
     expect(report.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
@@ -105,7 +105,7 @@ nodes:
     const vault = new MemoryVault();
     const reversed: Protocol = { ...splice, order: [['participant', 'validator-app']], laws: [] };
     for (const slot of slots)
-      await runBackupInProcess({ ...world, vault, protocol: reversed, before: oneIngestion }, slot);
+      await runBackupInProcess({ ...fixture, vault, protocol: reversed, before: oneIngestion }, slot);
     const { sets } = await prove(vault);
     expect(sets.map(({ status }) => status)).toEqual(slots.map(() => 'violated'));
     for (const { findings } of sets) {
@@ -120,7 +120,7 @@ nodes:
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({
       vault,
-      publicKeys: [world.keys.publicKey],
+      publicKeys: [fixture.keys.publicKey],
       lookupProtocol: getProtocol,
       depth: 'bytes',
     });
@@ -135,14 +135,14 @@ nodes:
 
   /** Dumps the participant first, then writes receipts as if the app had been first and the participant far ahead. */
   async function forge(vault: MemoryVault, slotText: string): Promise<void> {
-    const { loaded, prepared, captures } = await createFixtureCaptures({ ...world, vault });
+    const { loaded, prepared, captures } = await createFixtureCaptures({ ...fixture, vault });
     const slot = Slot.parse(slotText);
     const fence = Fence.parse(1);
     const run = buildBackupRunInput(loaded, prepared, slot, 'manual');
     const taken = new Map<string, Captured>();
     const ports = {
       vault,
-      signer: world.keys.signer,
+      signer: fixture.keys.signer,
       clock: { now: () => new Date() },
       isHolderGone: () => false,
       lookupProtocol: getProtocol,

@@ -8,7 +8,7 @@ import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { PROGRAM, waitForResult } from '../support/cli/world.ts';
+import { PROGRAM, waitForResult } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';

@@ -2,7 +2,13 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { type CliFixture, PROGRAM, type ProgramResult, startCliFixture, waitForResult } from '../support/cli/world.ts';
+import {
+  type CliFixture,
+  PROGRAM,
+  type ProgramResult,
+  startCliFixture,
+  waitForResult,
+} from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
 interface Finding {
@@ -13,29 +19,29 @@ interface Finding {
 }
 
 describeWithPostgres('somebody’s first day, by nothing but what init writes and doctor says', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let home: string;
   let yaml: string;
   const file = () => join(home, 'ledgerhold.yaml');
   const cli = (...args: string[]): Promise<ProgramResult> =>
     waitForResult(
-      spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: home, env: { ...process.env, ...world.env } }),
+      spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: home, env: { ...process.env, ...fixture.env } }),
     );
-  const findings = (said: ProgramResult) => said.json['findings'] as Finding[];
+  const findings = (result: ProgramResult) => result.json['findings'] as Finding[];
 
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
   beforeEach(async () => {
-    home = await mkdtemp(join(world.folder, 'home-'));
+    home = await mkdtemp(join(fixture.folder, 'home-'));
     expect(await cli('init')).toMatchObject({ status: 0, json: { code: 'WRITTEN' } });
     yaml = await readFile(file(), 'utf8');
   });
 
   test('after one edit, it is healthy, and the first backup is verified', async () => {
     // What is left of the example as it is: vault, signing, time zone, `every`, retention.
-    const nodes = world.yaml.replace(/^[^]*?( {4}identities:)/, '$1');
+    const nodes = fixture.yaml.replace(/^[^]*?( {4}identities:)/, '$1');
     const own = yaml.replace(/ {4}identities:[^]*?(?=\n# Kept)/, nodes);
     await writeFile(file(), own);
 

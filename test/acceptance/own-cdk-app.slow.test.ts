@@ -167,17 +167,17 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     const elsewhere = CONFIG.replace('{ rds: participant-1 }', '{ postgres: { url: postgres://db.example.com/p } }');
     writeFileSync(join(folder, 'elsewhere.yaml'), elsewhere);
     const synth = [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts'];
-    const said = failing(() => run(process.execPath, synth, { CONFIG: 'elsewhere.yaml' }));
-    expect(said).toContain('no Lambda can capture participant of participant-1');
+    const result = failing(() => run(process.execPath, synth, { CONFIG: 'elsewhere.yaml' }));
+    expect(result).toContain('no Lambda can capture participant of participant-1');
   });
 
   test('is told of each mistake in the config, and of no line of code', () => {
     writeFileSync(join(folder, 'wrong.yaml'), CONFIG.replace('protocol: canton', 'protocol: cantn'));
-    const said = failing(() => bin('tsx/dist/cli.mjs', ['bin/my.ts'], { CONFIG: 'wrong.yaml' }));
-    expect(said).toContain('wrong.yaml:12:');
-    expect(said).toContain('Correct these lines. Nothing was called or changed.');
-    expect(said).not.toMatch(/^\s+at /m);
-    expect(said.split('\n').length).toBeLessThan(15);
+    const result = failing(() => bin('tsx/dist/cli.mjs', ['bin/my.ts'], { CONFIG: 'wrong.yaml' }));
+    expect(result).toContain('wrong.yaml:12:');
+    expect(result).toContain('Correct these lines. Nothing was called or changed.');
+    expect(result).not.toMatch(/^\s+at /m);
+    expect(result.split('\n').length).toBeLessThan(15);
   });
 
   test('is tested by its Jest', () => {

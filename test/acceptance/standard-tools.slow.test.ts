@@ -2,7 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type CliFixture, startCliFixture } from '../support/cli/world.ts';
+import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { describeWithEveryPostgres, getPostgresBin, usualMajor } from '../support/postgres-versions.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
@@ -14,24 +14,24 @@ const describeWithTools: typeof describeWithPostgres =
     : (name) => describe.skip(`${name} (${missing.join(', ')} not installed)`, () => test.todo('needs them'));
 
 describeWithTools('a stranger with standard tools and the format’s document', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   test('checks signatures, chain and order, and restores a set', async () => {
     for (const slot of ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z']) {
-      expect(await world.run(['backup', '--slot', slot])).toMatchObject({ status: 0 });
+      expect(await fixture.run(['backup', '--slot', slot])).toMatchObject({ status: 0 });
     }
-    const { server } = world.network;
+    const { server } = fixture.network;
     const admin = await connectPostgres(server.url('postgres'));
     // The script names each database by its component; the load goes on in the ones without this prefix.
-    await world.network.load.stop();
+    await fixture.network.load.stop();
     await admin.query(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'participant'`);
     await admin.query('ALTER DATABASE participant RENAME TO participant_live');
     await admin.end();
-    expect(await restoredByHand(world, server.tools)).toBe(world.network.who.id.replace('PAR::', ''));
+    expect(await restoredByHand(fixture, server.tools)).toBe(fixture.network.who.id.replace('PAR::', ''));
   });
 
   // A server of 17 or newer takes what newer tools send.
@@ -39,13 +39,13 @@ describeWithTools('a stranger with standard tools and the format’s document', 
   describeIfOlder('from a backup that newer tools have taken', () => {
     test('restores it into the older server', async () => {
       const tools = getPostgresBin(17);
-      const yaml = world.yaml
+      const yaml = fixture.yaml
         .replaceAll('_DB_URL } }', `_DB_URL }, tools: ${tools} }`)
         .replace('PARTICIPANT_DB_URL', 'RENAMED_DB_URL');
-      const args = ['--config', await world.config('newer.yaml', yaml), '--slot', '2026-11-01T08:00:00Z'];
-      const env = { RENAMED_DB_URL: world.network.server.url('participant_live') };
-      expect(await world.run(['backup', ...args], env)).toMatchObject({ status: 0 });
-      expect(await restoredByHand(world, tools)).toBe(world.network.who.id.replace('PAR::', ''));
+      const args = ['--config', await fixture.config('newer.yaml', yaml), '--slot', '2026-11-01T08:00:00Z'];
+      const env = { RENAMED_DB_URL: fixture.network.server.url('participant_live') };
+      expect(await fixture.run(['backup', ...args], env)).toMatchObject({ status: 0 });
+      expect(await restoredByHand(fixture, tools)).toBe(fixture.network.who.id.replace('PAR::', ''));
     });
   });
 });

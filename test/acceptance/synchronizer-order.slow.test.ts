@@ -17,13 +17,13 @@ const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 
 describeWithPostgres('sets of a synchronizer at work, with a server for each role', () => {
   let network: ToySynchronizer;
-  let world: Omit<BackupFixture, 'vault'>;
+  let fixture: Omit<BackupFixture, 'vault'>;
 
   beforeAll(async () => {
     network = await startToySynchronizer();
     const { recipient } = await generateAgeIdentity();
     const components = ROLES.map((role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`);
-    world = {
+    fixture = {
       yaml: `network: acme
 vault: { folder: ./unused }
 encryption: { recipients: [${recipient}] }
@@ -49,11 +49,11 @@ nodes:
     const vault = new MemoryVault();
     for (let hour = 0; hour < count; hour += 1) {
       const slot = new Date(Date.UTC(2026, 0, 1, hour)).toISOString().replace('.000', '');
-      await runBackupInProcess({ ...world, vault, protocol }, slot);
+      await runBackupInProcess({ ...fixture, vault, protocol }, slot);
     }
     const { sets } = await verifyVault({
       vault,
-      publicKeys: [world.keys.publicKey],
+      publicKeys: [fixture.keys.publicKey],
       lookupProtocol: getProtocol,
       depth: 'bytes',
     });

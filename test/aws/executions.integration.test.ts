@@ -8,7 +8,7 @@ import { Fence } from '../../src/core/names.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { createExecutionSteps, DEPLOYMENT, MACHINE } from '../support/cli/on-aws.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 import { buildToyRun, generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 async function opened(): Promise<FakeStepFunctions & { readonly executions: never } & { readonly ours: Executions }> {
@@ -136,11 +136,11 @@ describe('executions', () => {
 describe('a redrive', () => {
   test('of a run whose slot was taken over stops at its next effect, and nothing of it is ever cited', async () => {
     await using fake = await opened();
-    const world = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
+    const fixture = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     const slot = '2026-11-01T00:00:00Z';
     // The first attempt claims, and is ended from outside before it starts a capture.
     fake.onStart = async (execution) => {
-      await createExecutionSteps(world, execution).claim(execution.arn);
+      await createExecutionSteps(fixture, execution).claim(execution.arn);
       execution.end('ABORTED');
     };
     // A redrive goes on behind what was done: at the first capture, with the fence that was claimed.
@@ -148,23 +148,23 @@ describe('a redrive', () => {
       const run = buildToyRun(slot);
       const { waves } = await planWaves(
         { run, fence: Fence.parse(1) },
-        { lookupProtocol: () => createExecutionSteps(world, execution).ports.lookupProtocol() },
+        { lookupProtocol: () => createExecutionSteps(fixture, execution).ports.lookupProtocol() },
       );
       const [ticket] = waves.flat();
       if (ticket === undefined) throw new Error('no ticket');
-      await startCapture({ ticket, components: run.components }, createExecutionSteps(world, execution).ports).then(
+      await startCapture({ ticket, components: run.components }, createExecutionSteps(fixture, execution).ports).then(
         () => execution.succeed({}),
         ({ name, message }: Error) => execution.fail(name, JSON.stringify({ errorMessage: message })),
       );
     };
     const id = await fake.ours.start('first', { run: buildToyRun(slot) });
     await untilEnded(fake.ours, id);
-    const later = { ...world, now: () => new Date('2026-11-01T01:00:00Z') };
+    const later = { ...fixture, now: () => new Date('2026-11-01T01:00:00Z') };
     await runToyBackup(later, slot);
-    const before = new Map(world.vault.objects);
+    const before = new Map(fixture.vault.objects);
     await fake.ours.redrive(id);
     expect(await untilEnded(fake.ours, id)).toMatchObject({ status: 'failed', error: { name: 'StaleFence' } });
-    expect(world.vault.objects).toEqual(before);
+    expect(fixture.vault.objects).toEqual(before);
   });
 
   test('of one that did not fail is refused', async () => {

@@ -29,7 +29,7 @@ import type { ByteFilter } from '../../src/core/ports.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity, WrongIdentity } from '../../src/io/age.ts';
 import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 
 const ARN = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-2222-3333-4444-555555555555';
 const CONTEXT = { network: 'acme', node: 'validator-1', slot: 's', component: 'identities', content: 'json' };

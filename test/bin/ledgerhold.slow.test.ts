@@ -50,26 +50,26 @@ async function readLate(stream: NodeJS.ReadableStream): Promise<string> {
 describe('what the program says', () => {
   test('a slow reader gets all of a result', async () => {
     const { child, ended } = start(['plan', '--json']);
-    const [said, code] = await Promise.all([readLate(child.stdout), ended]);
-    expect(said.length).toBeGreaterThan(200_000);
-    expect((JSON.parse(said) as { nodes: unknown[] }).nodes).toHaveLength(NODES);
+    const [printed, code] = await Promise.all([readLate(child.stdout), ended]);
+    expect(printed.length).toBeGreaterThan(200_000);
+    expect((JSON.parse(printed) as { nodes: unknown[] }).nodes).toHaveLength(NODES);
     expect(code).toBe(0);
   });
 
   test('a slow reader gets all of a failure, on both streams', async () => {
     const { child, ended } = start(['plan', '--json', '--config', WRONG]);
-    const [said, told, code] = await Promise.all([readLate(child.stdout), readLate(child.stderr), ended]);
-    expect((JSON.parse(said) as { error: { problems: unknown[] } }).error.problems).toHaveLength(NODES);
-    expect(told.split('not a valid value')).toHaveLength(NODES + 1);
-    expect(told).toMatch(/Nothing was called or changed\.\n$/);
+    const [printed, errorOutput, code] = await Promise.all([readLate(child.stdout), readLate(child.stderr), ended]);
+    expect((JSON.parse(printed) as { error: { problems: unknown[] } }).error.problems).toHaveLength(NODES);
+    expect(errorOutput.split('not a valid value')).toHaveLength(NODES + 1);
+    expect(errorOutput).toMatch(/Nothing was called or changed\.\n$/);
     expect(code).toBe(2);
   });
 
   test('a reader that leaves early changes neither the end nor what is said of it', async () => {
     const { child, ended } = start(['plan', '--json', '--config', WRONG]);
     child.stdout.once('data', () => child.stdout.destroy());
-    const [told, code] = await Promise.all([text(child.stderr), ended]);
-    expect(told).toMatch(/Nothing was called or changed\.\n$/);
+    const [errorOutput, code] = await Promise.all([text(child.stderr), ended]);
+    expect(errorOutput).toMatch(/Nothing was called or changed\.\n$/);
     expect(code).toBe(2);
   });
 

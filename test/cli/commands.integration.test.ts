@@ -17,14 +17,14 @@ describe('the verbs that read a vault', () => {
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verbs-'));
     const vault = createFolderVault(join(cwd, 'vault'));
-    const world = { vault, keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
-    await runToyBackup(world, '2026-11-01T00:00:00Z');
-    await runToyBackup({ ...world, now: () => new Date('2026-11-02T08:00:00Z') }, '2026-11-02T08:00:00Z', {
+    const fixture = { vault, keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
+    await runToyBackup(fixture, '2026-11-01T00:00:00Z');
+    await runToyBackup({ ...fixture, now: () => new Date('2026-11-02T08:00:00Z') }, '2026-11-02T08:00:00Z', {
       reason: 'pre-upgrade',
     });
     await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
-    await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
-    await writeFile(join(cwd, 'own.pem'), world.keys.publicKey);
+    await writeFile(join(cwd, 'signing-key.pem'), fixture.keys.privateKey, { mode: 0o600 });
+    await writeFile(join(cwd, 'own.pem'), fixture.keys.publicKey);
     await writeFile(join(cwd, 'foreign.pem'), generateKeys().publicKey);
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
@@ -82,8 +82,8 @@ describe('the verbs that read a vault', () => {
 
   test('status tells a run that goes on and one that failed', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
-    const world = { vault, keys: generateKeys(), now: () => now };
-    await createToySteps(world, buildToyRun('2026-11-02T09:59:00Z')).claim();
+    const fixture = { vault, keys: generateKeys(), now: () => now };
+    await createToySteps(fixture, buildToyRun('2026-11-02T09:59:00Z')).claim();
     const running = await cli('status');
     expect(running.json()).toMatchObject({ nodes: [{ running: [{ slot: '2026-11-02T09:59:00Z', fence: 1 }] }] });
     await rm(join(cwd, 'vault', getLeaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { MAX_DAMAGED_TAR_FILES } from '../../src/core/input/limits.ts';
+import { MAX_DAMAGED_TAR_FILES } from '../../src/core/input-limits.ts';
 import { computeKeyFingerprint } from '../../src/io/signatures.ts';
 import { writeTar } from '../support/chain/tar.ts';
 import { runCli } from '../support/cli/cli.ts';

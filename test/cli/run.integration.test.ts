@@ -55,8 +55,8 @@ describe('the command line', () => {
     expect(exit).toBe(2);
     expect(stdout).toBe('');
     expect(stderr).toContain('UsageError');
-    const told = await runCli(['--json', ...args], { cwd });
-    expect(told.json()).toMatchObject({ ok: false, code: 'USAGE_ERROR', error: { name: 'UsageError' } });
+    const result = await runCli(['--json', ...args], { cwd });
+    expect(result.json()).toMatchObject({ ok: false, code: 'USAGE_ERROR', error: { name: 'UsageError' } });
   });
 
   test('a missing config ends with 2 and names the file', async () => {

@@ -6,7 +6,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 import { UsageError } from '../../src/features/shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../src/features/shared/vaults.ts';
 import { FORMAT_KEY } from '../../src/vault/layout.ts';
-import { captureRejection } from '../support/said.ts';
+import { captureRejection } from '../support/errors.ts';
 import { describeWithMount, withSmallDisk } from '../support/small-disk.ts';
 
 describe('the address of a vault', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { parseWithSourceMap } from '../../src/config/source-map.ts';
-import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES } from '../../src/core/input/limits.ts';
+import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES } from '../../src/core/input-limits.ts';
 
 const parse = (text: string) => parseWithSourceMap('ledgerhold.yaml', text);
 const nest = (depth: number, inner = '1') => `${'['.repeat(depth)}${inner}${']'.repeat(depth)}`;

@@ -55,9 +55,11 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
         fc.property(fc.constantFrom(...declared), createFactsArbitrary(protocol), (role, facts) => {
           const reading = protocol.positions.read(role, facts);
           if (reading.status !== 'known') return;
-          const said = JSON.stringify(facts);
+          const serialized = JSON.stringify(facts);
           for (const { value } of reading.counters) {
-            expect(said.includes(`"${value}"`) || said.includes(`${BigInt(value).toString(16)}"`)).toBe(true);
+            expect(serialized.includes(`"${value}"`) || serialized.includes(`${BigInt(value).toString(16)}"`)).toBe(
+              true,
+            );
           }
         }),
         { numRuns: 300 },

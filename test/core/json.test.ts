@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { MAX_JSON_DEPTH } from '../../src/core/input/limits.ts';
+import { MAX_JSON_DEPTH } from '../../src/core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../src/core/json.ts';
 
 const nest = (depth: number) => `${'['.repeat(depth)}${']'.repeat(depth)}`;

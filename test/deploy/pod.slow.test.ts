@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
-import { type CliFixture, readText, startCliFixture, waitForResult } from '../support/cli/world.ts';
+import { type CliFixture, readText, startCliFixture, waitForResult } from '../support/cli/fixture.ts';
 import { findResource, renderChart } from '../support/deploy/chart.ts';
 import { type Cluster, startPod, stopPod } from '../support/deploy/container.ts';
 import { describeWithPrograms } from '../support/deploy/tools.ts';
@@ -12,20 +12,20 @@ import { pollUntilDefined } from '../support/processes.ts';
 import { describeWithMount } from '../support/small-disk.ts';
 
 function defineTests() {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let cluster: Cluster;
   let values: { config: string; secrets: string[]; port: number };
   const listClaim = (path = '.') => readdir(join(cluster.folder, 'backup-ledgerhold', path));
 
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
     const secrets = {
-      keys: { 'signing-key.pem': await readText(world, 'signing-key.pem') },
-      validator: world.env,
-      identity: { 'identity.txt': await readText(world, 'identity.txt') },
+      keys: { 'signing-key.pem': await readText(fixture, 'signing-key.pem') },
+      validator: fixture.env,
+      identity: { 'identity.txt': await readText(fixture, 'identity.txt') },
     };
     cluster = { folder: await mkdtemp(join(tmpdir(), 'ledgerhold-pod-')), secrets };
-    const config = world.yaml
+    const config = fixture.yaml
       .replace('./vault', '/var/lib/ledgerhold/vault')
       .replace('./signing-key.pem', '/run/secrets/ledgerhold/signing-key.pem')
       .replaceAll('env: ', 'file: /run/secrets/ledgerhold/');
@@ -33,7 +33,7 @@ function defineTests() {
     values = { config, secrets: ['keys', 'validator'], port };
   });
   afterAll(async () => {
-    await world.stop();
+    await fixture.stop();
     await rm(cluster.folder, { recursive: true });
   });
 
@@ -96,7 +96,7 @@ function defineTests() {
 
   test('one Job plans a restore, and the next applies it', async () => {
     expect(await restore('plan', '--out', 'plan.json')).toMatchObject({ status: 0 });
-    await world.network.halt();
+    await fixture.network.halt();
     expect(await restore('apply', 'plan.json', '--fenced', '--json')).toMatchObject({
       status: 0,
       json: { code: 'RESTORED' },

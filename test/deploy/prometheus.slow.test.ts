@@ -10,7 +10,7 @@ import {
   type SupervisedProgram,
   startSupervisedProgram,
 } from '../../src/io/process/supervised-program.ts';
-import { type CliFixture, PROGRAM, startCliFixture } from '../support/cli/world.ts';
+import { type CliFixture, PROGRAM, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPrograms, ROOT, runProgram } from '../support/deploy/tools.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -65,7 +65,7 @@ describeWithPrograms(['promtool'], 'the rules', () => {
 });
 
 function defineScrapeTests() {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let receiver: Loopback;
   const programs: SupervisedProgram[] = [];
   let target = '';
@@ -81,18 +81,21 @@ function defineScrapeTests() {
 
   // One node is healthy. The other's database does not exist, and the receiver refuses the alarm about it.
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
     receiver = await serve((_, response) => response.writeHead(400).end());
     [target = '', prometheus = ''] = (await reserveFreePorts(2)).map((port) => `127.0.0.1:${port}`);
     const broken =
       '{ name: broken, protocol: canton, components: { participant: { postgres: { url: { env: NO_DB_URL } } } } }';
-    await world.config('two.yaml', `${world.yaml}  - ${broken}\nnotify: { webhook: { url: "${receiver.origin}" } }\n`);
+    await fixture.config(
+      'two.yaml',
+      `${fixture.yaml}  - ${broken}\nnotify: { webhook: { url: "${receiver.origin}" } }\n`,
+    );
     const scrape_configs = [{ job_name: 'ledgerhold', static_configs: [{ targets: [target] }] }];
     const global = { scrape_interval: '500ms', evaluation_interval: '500ms' };
-    await world.config('prometheus.yaml', stringify({ global, rule_files: [RULES], scrape_configs }));
-    const at = (name: string) => join(world.folder, name);
-    const NO_DB_URL = Object.assign(new URL(world.network.participantUrl), { pathname: '/missing' }).href;
-    const env = { ...process.env, ...world.env, NO_DB_URL, STATE_DIRECTORY: at('state') };
+    await fixture.config('prometheus.yaml', stringify({ global, rule_files: [RULES], scrape_configs }));
+    const at = (name: string) => join(fixture.folder, name);
+    const NO_DB_URL = Object.assign(new URL(fixture.network.participantUrl), { pathname: '/missing' }).href;
+    const env = { ...process.env, ...fixture.env, NO_DB_URL, STATE_DIRECTORY: at('state') };
     programs.push(
       startSupervisedProgram([process.execPath, PROGRAM, 'serve', '--config', at('two.yaml'), '--listen', target], env),
       startSupervisedProgram(
@@ -111,7 +114,7 @@ function defineScrapeTests() {
   afterAll(async () => {
     await Promise.all(programs.map((each) => each.stop()));
     await receiver[Symbol.asyncDispose]();
-    await world.stop();
+    await fixture.stop();
   });
 
   test('fires an alert for the failed run, while serve stays live', async () => {

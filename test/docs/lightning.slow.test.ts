@@ -49,19 +49,19 @@ function start(machine: string, command: string) {
   mkdirSync(home, { recursive: true });
   const path = [join(folder, 'bin'), dirname(process.execPath), process.env['PATH']].join(delimiter);
   const child = spawn('/bin/sh', ['-c', `exec ${command}`], { cwd: home, env: { HOME: home, PATH: path } });
-  let said = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (part: Buffer) => (said += part.toString()));
+  let printed = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (part: Buffer) => (printed += part.toString()));
   running.push(child);
-  return { child, said: () => said };
+  return { child, printed: () => printed };
 }
 
 /** Resolves to what it says, once it has ended well. */
 async function type(machine: string, command: string): Promise<string> {
-  const { child, said } = start(machine, command);
+  const { child, printed } = start(machine, command);
   const [code] = await once(child, 'close');
-  if (code !== 0) throw new Error(`${command}\nended with ${code}: ${said()}`);
-  expect(said()).not.toContain('Warning');
-  return said();
+  if (code !== 0) throw new Error(`${command}\nended with ${code}: ${printed()}`);
+  expect(printed()).not.toContain('Warning');
+  return printed();
 }
 
 async function stop(child: ChildProcess): Promise<void> {
@@ -72,12 +72,12 @@ async function stop(child: ChildProcess): Promise<void> {
 
 /** Starts a replica on this machine alone, and at the port that it had before. Resolves to its address and pin. */
 async function startReplica(command: string, port: number): Promise<{ child: ChildProcess; address: string }> {
-  const { child, said } = start('second', `${command} --listen 127.0.0.1:${port}`);
-  while (!said().includes('It keeps shop')) {
-    if (child.exitCode !== null) throw new Error(said());
+  const { child, printed } = start('second', `${command} --listen 127.0.0.1:${port}`);
+  while (!printed().includes('It keeps shop')) {
+    if (child.exitCode !== null) throw new Error(printed());
     await Promise.race([once(child.stderr, 'data'), once(child, 'close')]);
   }
-  return { child, address: found(said(), /This replica is (\S+)/) };
+  return { child, address: found(printed(), /This replica is (\S+)/) };
 }
 
 const found = (text: string, pattern: RegExp): string => {
@@ -104,8 +104,8 @@ async function startNode(machine: string): Promise<ModelNode> {
   return node;
 }
 
-const addLine = (machine: string, said: string) =>
-  appendFileSync(join(folder, machine, '.lightning/bitcoin/config'), `${found(said, /(important-plugin=.+)/)}\n`);
+const addLine = (machine: string, printed: string) =>
+  appendFileSync(join(folder, machine, '.lightning/bitcoin/config'), `${found(printed, /(important-plugin=.+)/)}\n`);
 
 /** A database as `lightningd` leaves it, with one payment. */
 function makeDatabase(machine: string): void {
@@ -121,8 +121,8 @@ test('a node is replicated, lost and restored, and goes on, by the commands of i
   const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf('Install');
   const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
   const before = await startReplica(replica.replace('PIN', pin), 0);
-  const said = await type('first', name.replace('HOST:PORT=PIN', before.address));
-  addLine('first', said);
+  const printed = await type('first', name.replace('HOST:PORT=PIN', before.address));
+  addLine('first', printed);
   makeDatabase('first');
   await type('first', snapshot);
   await type('first', check);

@@ -9,13 +9,13 @@ const access = { network: 'acme', member: 'bank-a', operatorAccount: '1111111111
 describe('spec/consortium.md', () => {
   test('has every statement of the policy once, in its order, with the very actions', () => {
     const rows = [...page.matchAll(/^\| `(\w+)` \| ([^|]*) \| [^|]*\w[^|]* \|$/gm)];
-    const told = rows.map(([, sid, actions = '']) => ({
+    const documented = rows.map(([, sid, actions = '']) => ({
       sid,
       actions: actions.match(/(?<=`)[a-z0-9]+:[\w*]+/g) ?? actions,
     }));
     const { Statement } = buildMemberBucketPolicy({ ...access, reads: true });
     const adds = Statement.find(({ Sid }) => Sid === 'DeliveryDoesNothingElse')?.NotAction;
-    expect(told).toEqual(
+    expect(documented).toEqual(
       Statement.map(({ Sid, Action, NotAction }) => ({
         sid: Sid,
         actions: NotAction ? 'all but these' : Sid === 'DeliveryGoesNowhereElse' ? 'these' : [Action].flat(),

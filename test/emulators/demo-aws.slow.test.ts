@@ -18,7 +18,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findKeptDemo } from '../../scripts/demo-aws/kept.ts';
 import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
 import { listSchedules } from '../../scripts/emulator/scheduler.ts';
-import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';
 import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
 import { startConsoleProgram } from '../support/console/program.ts';

@@ -112,7 +112,7 @@ describeWithEmulator('ministack', 'the app, where IAM decides about every call',
     expect(await network.retain()).toEqual({ status: 'SUCCEEDED' });
     const watched = await createWatchedNetwork(network);
     // The workflow goes on where the step fails: its own log tells.
-    expect(await watched.saidBy('RetainNode')).toEqual(['started', 'ended']);
+    expect(await watched.outputOf('RetainNode')).toEqual(['started', 'ended']);
     // What the watchdog may not look at it gives no value, and that is an alarm.
     expect(await watched.raised()).toEqual([]);
     expect(await runWatchdog(network.ministack)).toBe(1);

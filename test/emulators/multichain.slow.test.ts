@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { RunRequest } from '../../src/core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../fakes/multichain/node.ts';
-import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';
 import { COMMON_CONFIG, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
 import { verifyBucketVault } from '../support/emulators/deployed-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';

@@ -83,7 +83,7 @@ describeWithEmulator('ministack', 'a network whose Region is lost', (python) => 
     expect(await runLedgerhold(ministack, 'verify', '--all')).toMatchObject({ status: 0, json: { ok: true } });
   }, 900_000);
 
-  /** As the stack of the second vault makes it; `second-again` deploys and removes that stack. */
+  /** As the stack of the second vault makes it; `redeploy-second-vault` deploys and removes that stack. */
   async function secondBucket(): Promise<void> {
     const AliasName = getSecondVaultKeyAlias('acme');
     const { KeyMetadata } = await clients.kms.send(new CreateKeyCommand({}));

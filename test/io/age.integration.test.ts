@@ -14,7 +14,7 @@ import {
 } from '../../src/io/age.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 
 const KIB64 = 65_536;
 const sizes = [0, 1, KIB64 - 1, KIB64, KIB64 + 1, 2 * KIB64, 16 * KIB64, 16 * KIB64 + 1, 3_333_333];

@@ -7,7 +7,7 @@ import {
   WrongIdentity,
 } from '../../src/io/age.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
-import { captureRejection } from '../support/said.ts';
+import { captureRejection } from '../support/errors.ts';
 
 test('each single flipped bit of an age file is found', async () => {
   const { identity, recipient } = await generateAgeIdentity();

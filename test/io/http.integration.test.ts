@@ -6,8 +6,8 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp, type HttpSettings } from '../../src/io/http.ts';
 import { createOriginAllowlist } from '../../src/io/http-guard.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 import { readRequestBody, serve, serveTcp, serveTls } from '../support/loopback.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
 
 const SENTINEL = 'sentinel-0123456789';
 const secret = { authorization: `Bearer ${SENTINEL}` };

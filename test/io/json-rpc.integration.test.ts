@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { createOriginAllowlist } from '../../src/io/http-guard.ts';
 import { createJsonRpcClient, type RpcBatch } from '../../src/io/json-rpc.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 import { readRequestBody, serve } from '../support/loopback.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
 
 interface Request {
   readonly id: number;
@@ -103,11 +103,11 @@ describe('calls over JSON-RPC', () => {
 
   test('of who gives errors a status of their own are read all the same', async () => {
     const error = { code: -28, message: 'starting' };
-    const told = { status: 500, errorsHaveStatus: true };
-    expect(outcomesOf(await asked(1, () => ({ result: null, error, id: 0 }), told))).toEqual([{ error }]);
-    expect(await asked(2, () => ({ result: null, error, id: 0 }), told)).toMatchObject({ kind: 'too much' });
+    const behavior = { status: 500, errorsHaveStatus: true };
+    expect(outcomesOf(await asked(1, () => ({ result: null, error, id: 0 }), behavior))).toEqual([{ error }]);
+    expect(await asked(2, () => ({ result: null, error, id: 0 }), behavior)).toMatchObject({ kind: 'too much' });
     for (const reply of ['Work queue depth exceeded', '{"result":1}', '{ cut']) {
-      await expect(asked(1, () => reply, told)).rejects.toMatchObject({ name: 'RpcUnavailable' });
+      await expect(asked(1, () => reply, behavior)).rejects.toMatchObject({ name: 'RpcUnavailable' });
     }
     await expect(asked(1, () => ({ error }), { status: 500 })).rejects.toMatchObject({ name: 'RpcUnavailable' });
   });

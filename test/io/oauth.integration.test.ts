@@ -4,8 +4,8 @@ import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { createOriginAllowlist } from '../../src/io/http-guard.ts';
 import { createTokenProvider, getUnsafeAuthWarning, UnsafeAuthRefused } from '../../src/io/oauth.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 import { readRequestBody, serve } from '../support/loopback.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
 
 const SENTINEL = 'sentinel-client-secret';
 const API = 'https://validator.example/api/validator';

@@ -12,7 +12,7 @@ const OUTSIDE = '127.0.0.9';
 const LOGIN = 'me:s3cret';
 
 describe('the environment', () => {
-  const said = (none: string, url: string, more: NodeJS.ProcessEnv = { HTTPS_PROXY: 'proxy.bank:3128' }) =>
+  const chooseProxyFor = (none: string, url: string, more: NodeJS.ProcessEnv = { HTTPS_PROXY: 'proxy.bank:3128' }) =>
     readProxySettings({ NO_PROXY: none, ...more }, '24.9.0')?.describeRoute(new URL(url));
 
   test.each([
@@ -28,12 +28,12 @@ describe('the environment', () => {
     ['192.168.7.9/31', 'https://192.168.7.8', ''],
     ['*', 'https://example.com', ''],
   ])('NO_PROXY=%s: a call to %s leaves%s', (none, url, by) => {
-    expect(said(none, url)).toBe(by);
+    expect(chooseProxyFor(none, url)).toBe(by);
   });
 
   test('small letters go before capitals, an empty variable is none, and no login is told', () => {
     const env = { https_proxy: `http://${LOGIN}@small:1`, HTTPS_PROXY: 'http://capital:2' };
-    expect(said('', 'https://example.com', env)).toBe(' through the proxy small:1');
+    expect(chooseProxyFor('', 'https://example.com', env)).toBe(' through the proxy small:1');
     expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
   });
 

@@ -89,7 +89,7 @@ async function inNode(step: string, code: string, env: Record<string, string> = 
 /** Before it stands the log. */
 const lastLine = (stdout: string): unknown => JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
 
-const told = 'catch (e) { return [e.name, e.constructor.name, e.message] }';
+const catchClause = 'catch (e) { return [e.name, e.constructor.name, e.message] }';
 
 /** Larger: it also has libsecp256k1 in WebAssembly, to check the validators' seals. */
 const LARGEST: Readonly<Record<string, number>> = {
@@ -122,7 +122,7 @@ const run = {
 describe('a bundle', () => {
   test('names what its environment lacks, at the cold start', async () => {
     const { SIGNING_KEY: _, VAULT_BUCKET: __, ...rest } = environment;
-    expect(await inNode('seal-manifest', `try { await bundle() } ${told}`, rest)).toEqual([
+    expect(await inNode('seal-manifest', `try { await bundle() } ${catchClause}`, rest)).toEqual([
       'EnvironmentIncomplete',
       'EnvironmentIncomplete',
       'the environment of seal-manifest is missing VAULT_BUCKET, SIGNING_KEY',
@@ -132,7 +132,7 @@ describe('a bundle', () => {
   test.each(Object.entries(LISTS))('of %s does not load without the list beside it', async (step, list) => {
     rmSync(listOf(step));
     try {
-      expect(await inNode(step, `try { await bundle() } ${told}`)).toEqual([
+      expect(await inNode(step, `try { await bundle() } ${catchClause}`)).toEqual([
         'MemberListUnreadable',
         'MemberListUnreadable',
         expect.stringContaining(folder),
@@ -143,7 +143,7 @@ describe('a bundle', () => {
   });
 
   test('keeps the names of classes, by which retries go, though it is minified', async () => {
-    const code = `const { handler } = await bundle(); try { await handler({ run: 1 }) } ${told}`;
+    const code = `const { handler } = await bundle(); try { await handler({ run: 1 }) } ${catchClause}`;
     expect(await inNode('plan-waves', code)).toEqual([
       'ContractBroken',
       'ContractBroken',
@@ -162,7 +162,7 @@ describe('a bundle', () => {
       const { port } = server.address() as AddressInfo;
       const env = { ...environment, AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${port}` };
       const event = JSON.stringify({ run, holder: 'execution-1' });
-      const code = `const { handler } = await bundle(); try { await handler(${event}) } ${told}`;
+      const code = `const { handler } = await bundle(); try { await handler(${event}) } ${catchClause}`;
       expect(await inNode('claim-slot', code, env)).toEqual([
         'VaultUnavailable',
         'VaultUnavailable',

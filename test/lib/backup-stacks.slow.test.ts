@@ -214,14 +214,14 @@ test('logs of state machines have names that need no line in the account’s res
 });
 
 describe('the quota of snapshots', () => {
-  const told = (nodes: readonly object[], more: object = {}) => {
+  const synthesize = (nodes: readonly object[], more: object = {}) => {
     const [{ backup }] = stacksOf(nodes, { notify: { emails: ['ops@example.com'] }, ...more });
     return backup.node.metadata.map(({ type, data }) => `${type} ${data}`);
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
 
   test('is enough for a network without `retention`, which gets one that fits', () => {
-    expect(told([canton('one')])).toEqual([
+    expect(synthesize([canton('one')])).toEqual([
       expect.stringMatching(
         /^aws:cdk:info at most 54 manual snapshots .* quota is 100.*keepLast: 12, daily: 14, weekly: 4/,
       ),
@@ -229,7 +229,7 @@ describe('the quota of snapshots', () => {
   });
 
   test('is said to be too small before anything is deployed, with the day and what to change', () => {
-    expect(told(many, { retention: { keepLast: 60 } })).toEqual([
+    expect(synthesize(many, { retention: { keepLast: 60 } })).toEqual([
       expect.stringMatching(/^aws:cdk:warning from day 2 on every run fails.*retention: { keepLast: 3, daily: 2 }/),
     ]);
   });

@@ -27,7 +27,7 @@ import { writeDumpResult } from '../../src/vault/sets/dump-records.ts';
 import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
-import { holdStatus } from '../fakes/snapshots/world.ts';
+import { holdStatus } from '../fakes/snapshots/state.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
 import { buildToyChain } from '../support/chain/writer.ts';
@@ -115,9 +115,9 @@ function createRds(account: string, region: string, lateMs = 0) {
     region,
     calls: createDeletionHandlers(new Map()),
   });
-  rds.world.course = () => holdStatus('available', 100);
+  rds.state.course = () => holdStatus('available', 100);
   rds.onCall(() => {
-    for (const each of [...rds.world.instances.values(), ...rds.world.clusters.values()])
+    for (const each of [...rds.state.instances.values(), ...rds.state.clusters.values()])
       Object.assign(each, { madeAt: each.madeAt - HOUR_MS, shape: { ...each.shape, MasterUsername: 'admin' } });
     return undefined;
   });
@@ -155,7 +155,7 @@ nodes: ${nodes.yaml}`;
   createAllStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', yaml), parse(yaml));
   const here = createRds(FIRST, 'eu-central-1');
   const there = createRds(SECOND, 'eu-west-1', COPY_AGE_MS);
-  there.world.elsewhere.push(here.world);
+  there.state.elsewhere.push(here.state);
   here.addInstance('app');
   here.addCluster('participant');
   deployment = await deploy(app, {

@@ -12,7 +12,7 @@ import {
   KeyFileExposed,
   KeyFileUnusable,
 } from '../../src/local/key-file-signer.ts';
-import { captureRejection, dumpError } from '../support/said.ts';
+import { captureRejection, dumpError } from '../support/errors.ts';
 
 let folder: string;
 let path: string;

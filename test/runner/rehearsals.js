@@ -7,10 +7,10 @@ export const REHEARSAL_GROUPS = [
   [
     'emulators/runbooks.slow',
     'emulators/region-lost.slow',
-    'emulators/second-again.slow',
+    'emulators/redeploy-second-vault.slow',
     'acceptance/postgres-versions.slow',
   ],
-  ['acceptance/own-cdk-app.slow', 'emulators/deploy-again.slow', 'emulators/nodes-again.slow'],
+  ['acceptance/own-cdk-app.slow', 'emulators/redeploy.slow', 'emulators/redeploy-nodes.slow'],
 ].map((names) => names.map((name) => `test/${name}.test.ts`));
 
 /** Lists the rehearsals outside group number `group`. Without a number, none is left out. */

@@ -5,7 +5,7 @@ import Sequencer from '@jest/test-sequencer';
 const LONGEST = [
   /\/aws\/members\/deliver.*\.model\./,
   /\/test\/emulators\/|\/own-cdk-app\./,
-  /\/(disasters|bad-database|one-slot|restore|state|killed|apply|demo)\.slow\./,
+  /\/(disasters|bad-database|one-backup-per-time|restore|state|killed|apply|demo)\.slow\./,
   /\/test\/acceptance\/|\.model\./,
   /\/(volumes|quiesce|members|every-version|dump-file|memory|points|disaster|backup|serve|recordings)\.slow\./,
   /\/test\/(cli|stories)\/.*\.slow\./,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { PROGRAM, waitForResult } from './cli/world.ts';
+import { PROGRAM, waitForResult } from './cli/fixture.ts';
 
 const RECIPIENT = /age1[^\s,\]]*/;
 

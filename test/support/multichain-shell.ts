@@ -3,7 +3,7 @@ import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { PROGRAM } from './cli/world.ts';
+import { PROGRAM } from './cli/fixture.ts';
 
 /** Whether this machine has what the commands of the documents need. */
 export const hasTools = ['age-keygen', 'openssl', 'curl', 'jq'].every(

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { generateAgeIdentity } from '../../src/io/age.ts';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
-import { isLocked } from '../../src/io/services/file-locks.ts';
+import { isLocked } from '../../src/io/system/file-locks.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { makeReplica } from '../fakes/multichain/replica.ts';
 import { type CliResult, runCli } from './cli/cli.ts';

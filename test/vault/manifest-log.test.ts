@@ -75,16 +75,16 @@ describe('the identity of a node', () => {
 
   test('is held against the newest set that tells it, until it is changed on purpose', async () => {
     const vault = new MemoryVault();
-    const world = { vault, keys };
-    await runToyBackup(world, 'a', {}, as('PAR::a'));
-    await runToyBackup(world, 'unread', {}, unread);
-    await expect(runToyBackup(world, 'b', {}, as('PAR::b'))).rejects.toMatchObject({
+    const fixture = { vault, keys };
+    await runToyBackup(fixture, 'a', {}, as('PAR::a'));
+    await runToyBackup(fixture, 'unread', {}, unread);
+    await expect(runToyBackup(fixture, 'b', {}, as('PAR::b'))).rejects.toMatchObject({
       name: 'IdentityChanged',
       message: 'app.identity of toy-1 is PAR::b, but was PAR::a in toy-1/1',
     });
-    await runToyBackup(world, 'purpose', { reason: 'config-change' }, unread);
-    await runToyBackup(world, 'b2', {}, as('PAR::b'));
-    await expect(runToyBackup(world, 'a2', {}, as('PAR::a'))).rejects.toMatchObject({ name: 'IdentityChanged' });
+    await runToyBackup(fixture, 'purpose', { reason: 'config-change' }, unread);
+    await runToyBackup(fixture, 'b2', {}, as('PAR::b'));
+    await expect(runToyBackup(fixture, 'a2', {}, as('PAR::a'))).rejects.toMatchObject({ name: 'IdentityChanged' });
     const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],

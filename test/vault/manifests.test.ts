@@ -5,22 +5,22 @@ import { MemoryVault } from '../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 test('a word that fits sets of two nodes names them, and does not deny that there are any', async () => {
-  const world = { vault: new MemoryVault(), keys: generateKeys() };
+  const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const node of ['toy-1', 'toy-2'])
-    await runToyBackup(world, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });
+    await runToyBackup(fixture, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });
   for (const word of ['latest', '1', '2026-11-01T00:00:00Z']) {
-    await expect(requireSetBySelector(world.vault, word)).rejects.toMatchObject({
+    await expect(requireSetBySelector(fixture.vault, word)).rejects.toMatchObject({
       name: 'NoSuchSet',
       message: `${word} may mean any of these backups: toy-1/1, toy-2/1`,
     });
   }
-  expect(await requireSetBySelector(world.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
+  expect(await requireSetBySelector(fixture.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
 });
 
 test('a wrong name does not make the vault look empty', async () => {
-  const world = { vault: new MemoryVault(), keys: generateKeys() };
-  await runToyBackup(world, '2026-11-01T00:00:00Z');
-  await expect(requireSetBySelector(world.vault, 'latest', 'toy-9')).rejects.toMatchObject({
+  const fixture = { vault: new MemoryVault(), keys: generateKeys() };
+  await runToyBackup(fixture, '2026-11-01T00:00:00Z');
+  await expect(requireSetBySelector(fixture.vault, 'latest', 'toy-9')).rejects.toMatchObject({
     message: 'this vault has no backup latest of toy-9',
     remedy: '`ledgerhold list` lists what it has.',
   });

@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
 import { MemberId } from '../../src/core/members/members.ts';
 import { NodeName, Sha256, toInstant } from '../../src/core/names.ts';
-import { recordResults } from '../../src/vault/evidence/records.ts';
+import { recordResults } from '../../src/vault/evidence.ts';
 import { updateMember } from '../../src/vault/members/members.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
 import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';

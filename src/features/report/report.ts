@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { getReportPolicy } from '../../config/reports/policy.ts';
+import { getReportPolicy } from '../../config/report-policy.ts';
 import { getLastCompletePeriod, type Period, type PeriodUnit } from '../../core/report/period.ts';
 import { type Report, ReportDocument } from '../../core/report/report.ts';
 import { createCalendar } from '../../core/time/calendar.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
-import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../core/restore/chain-plan.ts';

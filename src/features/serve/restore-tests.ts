@@ -4,7 +4,7 @@ import { getRestoreTestSeconds } from '../../config/restore-tests.ts';
 import { defineError } from '../../core/errors.ts';
 import { isRestoreTestDue } from '../../core/evidence/due.ts';
 import { isOtherProcessTesting } from '../../local/test-folder.ts';
-import { readEvidence } from '../../vault/evidence/records.ts';
+import { readEvidence } from '../../vault/evidence.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import {
   createTestKey,

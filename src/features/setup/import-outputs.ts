@@ -1,5 +1,5 @@
 import { ConfigMissing } from '../../config/missing.ts';
-import { MAX_CONFIG_BYTES } from '../../core/input/limits.ts';
+import { MAX_CONFIG_BYTES } from '../../core/input-limits.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { rewriteFile } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/text-file.ts';

@@ -7,7 +7,7 @@ import { assertNoPlaceholders } from '../../config/placeholders.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
 import { defineError } from '../../core/errors.ts';
-import { MAX_CONFIG_BYTES } from '../../core/input/limits.ts';
+import { MAX_CONFIG_BYTES } from '../../core/input-limits.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import type { Encryption, Signer } from '../../core/ports.ts';
 import { FileTooLarge } from '../../io/file-errors.ts';

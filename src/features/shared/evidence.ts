@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
-import { recordResults } from '../../vault/evidence/records.ts';
+import { recordResults } from '../../vault/evidence.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { getPublicKeyObjectKey } from '../../vault/layout.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';

@@ -1,6 +1,6 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/input/limits.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { escapeAndTruncateLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import type * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/input/limits.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
 import type { NodePorts } from '../fetched.ts';
 import { systemRetryTiming, withNetworkRetry } from '../retry.ts';

@@ -14,7 +14,7 @@ import { sha256 } from '../../io/digest.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
-import { recordResults } from '../evidence/records.ts';
+import { recordResults } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import {
   FORKS_PREFIX,

@@ -8,7 +8,7 @@ import { type DrillRecord } from '../../core/sets/drill.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
-import type { StoredEvidence } from '../evidence/records.ts';
+import type { StoredEvidence } from '../evidence.ts';
 import type { CheckedNode, UsableBackup } from './ports.ts';
 
 /** A passed drill counts also without an evidence record: a release before these wrote none. */

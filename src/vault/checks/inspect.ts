@@ -9,7 +9,7 @@ import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { readEvidence } from '../evidence/records.ts';
+import { readEvidence } from '../evidence.ts';
 import { readRecordedSchedule } from '../schedules.ts';
 import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';

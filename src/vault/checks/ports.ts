@@ -5,7 +5,7 @@ import type { Reading } from '../../core/sets/positions.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import type { ListedChainState } from '../chain/state.ts';
-import type { StoredEvidence } from '../evidence/records.ts';
+import type { StoredEvidence } from '../evidence.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { Trust } from '../trust.ts';
 

@@ -5,7 +5,7 @@ import type { Evidence, Result, VaultRole } from '../../core/evidence/record.ts'
 import { formatBytes } from '../../core/format-bytes.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { type CitedObject, hashObject } from '../copies/cited-objects.ts';
-import { type EvidenceWriter, readEvidence, recordResults } from '../evidence/records.ts';
+import { type EvidenceWriter, readEvidence, recordResults } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getPublicKeyObjectKey, getTombstoneKey } from '../layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked } from '../members/compare-logs.ts';

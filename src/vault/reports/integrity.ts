@@ -5,7 +5,7 @@ import { parseSetSeq } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
 import { mapConcurrent } from '../concurrency.ts';
-import { readEvidenceWithKeys } from '../evidence/records.ts';
+import { readEvidenceWithKeys } from '../evidence.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
 import { citeEnds, listProblems, type NodeBackups, type ReportFacts } from './backups.ts';
 

@@ -3,7 +3,7 @@ import type { Signer } from '../../core/ports.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
-import { recordResults } from '../evidence/records.ts';
+import { recordResults } from '../evidence.ts';
 import { getDrillKey, getDrillsPrefix, getSignatureKey } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';

@@ -26,7 +26,7 @@ import { isSnapshotAvailable, isSnapshotReferenceKey, type ManagedSnapshot } fro
 import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { readEvidence } from '../evidence/records.ts';
+import { readEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import type { InspectedFiles } from '../inspect-files.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';

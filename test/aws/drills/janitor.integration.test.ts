@@ -26,5 +26,5 @@ test.each([
   time += 600_000;
   await sweep('one');
   expect(await sweep('one')).toEqual([]);
-  expect(rds.world.instances.size + rds.world.clusters.size).toBe(0);
+  expect(rds.state.instances.size + rds.state.clusters.size).toBe(0);
 });

@@ -8,9 +8,9 @@ import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 import { createDeletionHandlers } from '../../support/drills/deletions.ts';
-import { DRILL_SUBNET } from '../../support/drills/world.ts';
+import { DRILL_SUBNET } from '../../support/drills/fixture.ts';
 import { captureRestoreTarget } from '../../support/snapshots/rds-copies.ts';
 
 const QUERIES = [{ table: 'heights', columns: ['height'] }];
@@ -23,7 +23,7 @@ beforeEach(async () => {
   lambda.reset();
   passwords.clear();
   rds.addInstance('ledger');
-  rds.world.course = () => () => ({ status: 'available', percent: 100 });
+  rds.state.course = () => () => ({ status: 'available', percent: 100 });
   const place = { client: rds.client(), vault: new MemoryVault(), now: () => new Date(), pass: () => {} };
   const { snapshot } = await captureRestoreTarget({ kind: 'instance', id: 'ledger' }, 'any', place);
   target = buildIsolatedRestoreTarget(snapshot, DRILL_SUBNET, sha256);

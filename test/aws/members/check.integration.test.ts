@@ -11,34 +11,34 @@ import {
   startMemberBucketFixture,
 } from '../../support/members/buckets.ts';
 
-let world: MemberBucketFixture;
+let fixture: MemberBucketFixture;
 beforeEach(async () => {
-  world = await startMemberBucketFixture();
+  fixture = await startMemberBucketFixture();
 });
-afterEach(() => world.stop());
+afterEach(() => fixture.stop());
 
 const CANARY = `canary/${NOW.toISOString()}.txt`;
 const FIRST = ['canary/first-1.txt', 'canary/first-2.txt', 'canary/first-3.txt'];
-const check = (more = {}) => createS3Destination({ ...world.options, ...more }, world.clock).check();
-const empty = () => world.fake.memory.objects.clear();
+const check = (more = {}) => createS3Destination({ ...fixture.options, ...more }, fixture.clock).check();
+const empty = () => fixture.fake.memory.objects.clear();
 const names = async (more = {}) => (await check(more)).map(({ name }) => name);
 /** The member's policy, with one hole. */
 const allowing = (hole: (request: S3Request) => boolean) => {
-  world.fake.memory.allows = (request) => isAllowedAddOnly(request) || hole(request);
+  fixture.fake.memory.allows = (request) => isAllowedAddOnly(request) || hole(request);
 };
 
 describe('the check of a member’s bucket', () => {
   test('finds nothing in one that only lets us add, and leaves a canary of the instant', async () => {
     expect(await check()).toEqual([]);
-    expect(String(world.held(CANARY))).toContain(NOW.toISOString());
-    expect([...world.fake.memory.objects.keys()]).toEqual([CANARY, ...FIRST].map((key) => PREFIX + key));
-    expect(world.fake.memory.uploads.size).toBe(0);
+    expect(String(fixture.held(CANARY))).toContain(NOW.toISOString());
+    expect([...fixture.fake.memory.objects.keys()]).toEqual([CANARY, ...FIRST].map((key) => PREFIX + key));
+    expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
   test('finds nothing in one that locks what comes, by default, and hides nothing there', async () => {
-    world.fake.memory.bucket.locksByDefault = true;
+    fixture.fake.memory.bucket.locksByDefault = true;
     expect(await check()).toEqual([]);
-    world.fake.memory.allows = () => true;
+    fixture.fake.memory.allows = () => true;
     expect(await names()).toContain('OVERWRITABLE');
     expect(await check()).toEqual(
       expect.arrayContaining([
@@ -60,28 +60,28 @@ describe('the check of a member’s bucket', () => {
     allowing(hole);
     const faults = await check();
     expect(faults).toMatchObject([{ name, remedy: expect.stringContaining('members policy') }]);
-    expect([...world.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
+    expect([...fixture.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
   });
 
   test('copies from the vault as deliveries do, and names a bucket that refuses this', async () => {
-    const copying = { source: world.source };
+    const copying = { source: fixture.source };
     expect(await check(copying)).toEqual([]);
-    expect(world.seen('CompleteMultipartUpload')).toEqual([]);
-    world.lay(`${SOURCE}format.json`, Buffer.from('{}'));
-    world.fake.memory.objects.delete(PREFIX + CANARY);
+    expect(fixture.seen('CompleteMultipartUpload')).toEqual([]);
+    fixture.lay(`${SOURCE}format.json`, Buffer.from('{}'));
+    fixture.fake.memory.objects.delete(PREFIX + CANARY);
     expect(await check(copying)).toEqual([]);
-    expect(String(world.held(`canary/${NOW.toISOString()}.copied.json`))).toBe('{}');
-    world.fake.plan('UploadPartCopy', { status: 403, code: 'AccessDenied' });
+    expect(String(fixture.held(`canary/${NOW.toISOString()}.copied.json`))).toBe('{}');
+    fixture.fake.plan('UploadPartCopy', { status: 403, code: 'AccessDenied' });
     expect(await names(copying)).toEqual(['ACCESS_DENIED']);
-    world.fake.plan('HeadObject', { status: 403, code: 'Forbidden' });
+    fixture.fake.plan('HeadObject', { status: 403, code: 'Forbidden' });
     expect(await check(copying)).toEqual([]);
   });
 
   test('names everything that is wrong at once', async () => {
-    world.fake.memory.allows = () => true;
+    fixture.fake.memory.allows = () => true;
     expect(await names()).toEqual(['OVERWRITABLE', 'DELETABLE', 'WIDE_OPEN']);
     // Aborted, where we may.
-    expect(world.fake.memory.uploads.size).toBe(0);
+    expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
@@ -90,33 +90,33 @@ describe('the check of a member’s bucket', () => {
       const end = new AbortController();
       const reason = new Error('Ctrl-C');
       const pace = { random: () => 0, wait: async () => end.abort(reason) };
-      world.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
-      const checking = createS3Destination({ ...world.options, pace }, world.clock).check(end.signal);
+      fixture.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
+      const checking = createS3Destination({ ...fixture.options, pace }, fixture.clock).check(end.signal);
       await expect(checking).rejects.toBe(reason);
-      expect(world.fake.memory.objects.size).toBe(operation === 'PutObject' ? 0 : 1);
+      expect(fixture.fake.memory.objects.size).toBe(operation === 'PutObject' ? 0 : 1);
     },
   );
 
   test('takes no other answer than 403 for a refusal', async () => {
-    world.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
+    fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
 
   test.each<[string, () => void, string]>([
-    ['of another account', () => void world.fake.memory.owners.set('bank-a', '666666666666'), 'ACCESS_DENIED'],
-    ['without our policy', () => (world.fake.memory.allows = () => false), 'ACCESS_DENIED'],
+    ['of another account', () => void fixture.fake.memory.owners.set('bank-a', '666666666666'), 'ACCESS_DENIED'],
+    ['without our policy', () => (fixture.fake.memory.allows = () => false), 'ACCESS_DENIED'],
     [
       'of another Region',
-      () => world.fake.plan('PutObject', { status: 301, code: 'PermanentRedirect' }),
+      () => fixture.fake.plan('PutObject', { status: 301, code: 'PermanentRedirect' }),
       'ANOTHER_REGION',
     ],
-    ['that is gone', () => world.fake.plan('PutObject', { status: 404, code: 'NoSuchBucket' }), 'NO_SUCH_BUCKET'],
+    ['that is gone', () => fixture.fake.plan('PutObject', { status: 404, code: 'NoSuchBucket' }), 'NO_SUCH_BUCKET'],
     [
       'that encrypts otherwise',
-      () => (world.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' })),
+      () => (fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' })),
       'ANOTHER_KEY',
     ],
-    ['that encrypts not at all', () => (world.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
+    ['that encrypts not at all', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
   ])('names one %s', async (_, harm, name) => {
     harm();
     expect(await names()).toEqual([name]);
@@ -129,36 +129,36 @@ describe('the check of a member’s bucket', () => {
     [{ kmsKey: 'arn:aws:kms:eu-central-1:999999999999:key/ours' }, 'ANOTHER_KEY'],
   ])('of %j makes no call', async (more, name) => {
     expect(await names(more)).toEqual([name]);
-    expect(world.fake.log).toEqual([]);
+    expect(fixture.fake.log).toEqual([]);
   });
 
   test('accepts a silent server about encryption only on an operator’s word', async () => {
-    world.fake.memory.encrypts = () => ({});
+    fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
-    world.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
-    world.fake.memory.objects.clear();
+    fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
+    fixture.fake.memory.objects.clear();
     expect(await names({ otherServer: true })).toEqual(['ANOTHER_KEY']);
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
     'of a server that is away (%s) has found nothing out',
     async (operation) => {
-      world.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
+      fixture.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
       await expect(check()).rejects.toMatchObject({ name: 'MemberUnavailable' });
     },
   );
 
   test('with its own credentials refused blames no member', async () => {
-    world.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
+    fixture.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
     await expect(check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });
 
   test('names the owner with every call', async () => {
     await check();
-    expect(world.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).toEqual(
-      world.fake.log.map(() => OWNER),
+    expect(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).toEqual(
+      fixture.fake.log.map(() => OWNER),
     );
-    expect(world.fake.log.map(({ operation }) => operation)).toEqual([
+    expect(fixture.fake.log.map(({ operation }) => operation)).toEqual([
       'PutObject',
       'PutObject',
       'DeleteObject',
@@ -220,11 +220,11 @@ describe('a bucket that was found sound before', () => {
       empty();
       const first = PREFIX + (FIRST[0] ?? '');
       if (how === 'the answer is lost') {
-        world.fake.onRequest = ({ key }) => {
-          if (key === first && !world.fake.memory.objects.has(first)) world.fake.plan('PutObject', 'drop after');
+        fixture.fake.onRequest = ({ key }) => {
+          if (key === first && !fixture.fake.memory.objects.has(first)) fixture.fake.plan('PutObject', 'drop after');
         };
       }
-      if (how === 'the server is away before it ends') world.fake.plan('DeleteObject', 'drop', 6);
+      if (how === 'the server is away before it ends') fixture.fake.plan('DeleteObject', 'drop', 6);
       await again().catch(() => {});
       expect((await again()).map(({ name }) => name)).toEqual(['EMPTIED']);
     },
@@ -239,8 +239,8 @@ describe('a bucket that was found sound before', () => {
 test('on another server, whose policies cannot refuse to overwrite, versions do as well', async () => {
   allowing(({ operation, key }) => operation === 'PutObject' && key.startsWith(PREFIX));
   expect(await names({ otherServer: true })).toEqual([]);
-  const s3 = world.fake.memory.answer;
-  world.fake.memory.answer = (request) => {
+  const s3 = fixture.fake.memory.answer;
+  fixture.fake.memory.answer = (request) => {
     const { headers, ...answer } = s3(request);
     const { 'x-amz-version-id': _, ...rest } = headers ?? {};
     return { ...answer, headers: rest };

@@ -11,7 +11,7 @@ import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
-import { PROXY_FAULTS, type ProxyFault } from '../../support/faulty-line.ts';
+import { PROXY_FAULTS, type ProxyFault } from '../../support/faulty-proxy.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { MembersOnS3, NETWORK, type TransferMode } from '../../support/members/on-s3.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
@@ -36,25 +36,25 @@ const WAYS: readonly TransferMode[] = [
 const wayOf = (id: string): TransferMode => WAYS[Number(id.slice(1)) % WAYS.length] ?? 'copies';
 
 interface Stages {
-  readonly world: HistoryFixture;
+  readonly fixture: HistoryFixture;
   /** Objects run by run, in the order in which they were written. */
   readonly stages: readonly (readonly (readonly [string, Uint8Array])[])[];
 }
 
 /** A history by the real steps: each stage is runs of the chain, of so many new blocks each. A run exports 100 files at most. */
 async function historyOf(stages: readonly (readonly number[])[], blocksPerFile: number): Promise<Stages> {
-  const world = await createHistoryFixture(0, { blocksPerFile });
-  const { vault, node } = world;
+  const fixture = await createHistoryFixture(0, { blocksPerFile });
+  const { vault, node } = fixture;
   const written: (readonly [string, Uint8Array])[][] = [];
   for (const [at, runs] of stages.entries()) {
     const before = new Set(vault.objects.keys());
     for (const [nth, blocks] of runs.entries()) {
       node.chain = await extendChain(node.chain, node.chain.blocks.length, buildBranch(blocks, 1));
-      await world.run(`stage-${at}-${nth}`);
+      await fixture.run(`stage-${at}-${nth}`);
     }
     written.push([...vault.objects].filter(([key]) => !before.has(key)));
   }
-  return { world, stages: written };
+  return { fixture, stages: written };
 }
 
 /** What was met, over all runs. */
@@ -91,7 +91,7 @@ class Run {
     const clock = { now: () => new Date(Date.now() + this.#hours * HOUR) };
     const openDestination = ({ member: id }: Member) =>
       this.#s3.destination(id, this.bucketOf(id), wayOf(id), `vault-${this.#name}`);
-    const { signer } = this.#history.world.keys;
+    const { signer } = this.#history.fixture.keys;
     return { vault: this.#vault, clock, network: NETWORK, by: 'a test', openDestination, signer };
   }
 
@@ -189,7 +189,7 @@ class Run {
     if (!whole && (await vault.stat('chain/consortium/manifests/00000001.json')) === undefined) return;
     const proof = {
       vault,
-      publicKeys: [this.#history.world.keys.publicKey],
+      publicKeys: [this.#history.fixture.keys.publicKey],
       lookupProtocol: getProtocol,
       depth: 'bytes',
     } as const;

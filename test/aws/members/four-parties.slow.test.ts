@@ -47,8 +47,8 @@ async function allDenied(client: S3Client, calls: readonly ((client: S3Client) =
 /** What is for members. */
 const isShared = (key: string) => /^(chain\/|keys\/|format\.json)/.test(key);
 
-async function heldBy(world: FourParties, member: MemberName): Promise<Map<string, Buffer>> {
-  const share = world.share(member);
+async function heldBy(fixture: FourParties, member: MemberName): Promise<Map<string, Buffer>> {
+  const share = fixture.share(member);
   const held = new Map<string, Buffer>();
   for await (const { key } of share.list('')) held.set(key, Buffer.concat(await Array.fromAsync(share.read(key))));
   return held;
@@ -63,9 +63,9 @@ if (binary === undefined) {
     behavesLikeADestination(
       `a bucket of another account on versitygw that ${copies ? 'copies from the vault' : 'is sent bodies'}`,
       async () => {
-        const world = await startFourParties(binary);
-        const share = world.share('bank-a');
-        const destination = world.destination('bank-a', { copies });
+        const fixture = await startFourParties(binary);
+        const share = fixture.share('bank-a');
+        const destination = fixture.destination('bank-a', { copies });
         return {
           destination,
           held: async (key) => {
@@ -73,8 +73,8 @@ if (binary === undefined) {
             return bytes && Buffer.from(bytes);
           },
           plant: async (key, bytes) => void (await share.putOnce(key, bytes)),
-          provide: async (key, bytes) => void (await world.vault.putOnce(key, bytes)),
-          cleanup: world.stop,
+          provide: async (key, bytes) => void (await fixture.vault.putOnce(key, bytes)),
+          cleanup: fixture.stop,
         };
       },
       { copies, overwritesUnseen: copies },
@@ -83,19 +83,24 @@ if (binary === undefined) {
 
   // The members' policies are the product's, as far as this server knows their words: see `buildVersitygwPolicy`.
   describe('four parties on versitygw', () => {
-    let world: FourParties;
+    let fixture: FourParties;
     let history: Awaited<ReturnType<typeof createHistoryRunner>>;
     const network = NetworkName.parse('acme');
     beforeAll(async () => {
-      world = await startFourParties(binary);
-      const place = { vault: world.vault, keys: generateKeys(), network, now: () => new Date('2026-11-01T00:00:00Z') };
+      fixture = await startFourParties(binary);
+      const place = {
+        vault: fixture.vault,
+        keys: generateKeys(),
+        network,
+        now: () => new Date('2026-11-01T00:00:00Z'),
+      };
       history = await createHistoryRunner(place, 10);
       await history.run('one');
     });
-    afterAll(() => world.stop());
+    afterAll(() => fixture.stop());
 
     test('a history is delivered to three members, by copies and by bodies, and each proves it with rights of its own', async () => {
-      const { vault } = world;
+      const { vault } = fixture;
       const registry = { vault, clock: { now: () => new Date() }, network, by: 'a test' };
       for (const member of NAMES) {
         const place = { bucket: member, region: 'us-east-1', account: MEMBERS[member] };
@@ -105,17 +110,17 @@ if (binary === undefined) {
         await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
       }
       const openDestination = ({ member }: Member) =>
-        world.destination(member as unknown as MemberName, { copies: String(member) !== 'bank-c' });
+        fixture.destination(member as unknown as MemberName, { copies: String(member) !== 'bank-c' });
       const members = (await readMembers(vault)).members.map(({ value }) => value);
       const ports = { ...registry, signer: history.keys.signer, openDestination, signal: never };
       const ends = await deliverOrThrow(ports, members);
       expect(ends.map(({ member, outcome }) => [member, outcome])).toEqual(NAMES.map((name) => [name, 'whole']));
       const shared = (await Array.fromAsync(vault.list(''))).map(({ key }) => key).filter(isShared);
       for (const member of NAMES) {
-        const held = await heldBy(world, member);
+        const held = await heldBy(fixture, member);
         expect([...held.keys()].filter(isShared).sort()).toEqual(shared.sort());
         const report = await verifyVault({
-          vault: world.share(member),
+          vault: fixture.share(member),
           publicKeys: [history.keys.publicKey],
           lookupProtocol: getProtocol,
           depth: 'bytes',
@@ -128,8 +133,8 @@ if (binary === undefined) {
     test('our role can neither read, list nor delete at a member', async () => {
       for (const [Bucket, name] of NAMES.map((each) => [each, each] as const)) {
         const Key = `${prefixOf(name)}mine`;
-        await world.members[name].client.send(new PutObjectCommand({ Bucket, Key, Body: 'mine' }));
-        await allDenied(world.ours, [
+        await fixture.members[name].client.send(new PutObjectCommand({ Bucket, Key, Body: 'mine' }));
+        await allDenied(fixture.ours, [
           (to) => to.send(new GetObjectCommand({ Bucket, Key })),
           (to) => to.send(new HeadObjectCommand({ Bucket, Key })),
           (to) => to.send(new ListObjectsV2Command({ Bucket })),
@@ -140,15 +145,15 @@ if (binary === undefined) {
         ]);
         // In bulk S3 answers for each object; refusing the whole is as good.
         const bulk = new DeleteObjectsCommand({ Bucket, Delete: { Objects: [{ Key }] } });
-        const answer = await world.ours.send(bulk).catch((error: unknown) => error);
+        const answer = await fixture.ours.send(bulk).catch((error: unknown) => error);
         expect(answer).not.toMatchObject({ Deleted: [{ Key }] });
-        expect(await world.share(name).get('mine')).toEqual(Buffer.from('mine'));
+        expect(await fixture.share(name).get('mine')).toEqual(Buffer.from('mine'));
       }
     });
 
     test('our role can add nothing outside of its prefix', async () => {
       await allDenied(
-        world.ours,
+        fixture.ours,
         [
           'x',
           'ledgerhold/acme/x',
@@ -162,7 +167,7 @@ if (binary === undefined) {
     test('a member can neither read another’s bucket nor our vault, nor add there', async () => {
       for (const [Bucket, prefix] of [...NAMES.map((name) => [name, prefixOf(name)]), ['vault', 'acme/']] as const) {
         for (const other of NAMES.filter((name) => name !== Bucket)) {
-          await allDenied(world.members[other].client, [
+          await allDenied(fixture.members[other].client, [
             (to) => to.send(new ListObjectsV2Command({ Bucket })),
             (to) => to.send(new GetObjectCommand({ Bucket, Key: `${prefix}format.json` })),
             (to) => to.send(new PutObjectCommand({ Bucket, Key: `${prefix}x`, Body: 'x' })),
@@ -175,9 +180,9 @@ if (binary === undefined) {
     test('a bucket of another owner than was registered gets no byte', async () => {
       const bytes = Buffer.from('x');
       const item = { key: 'stray', size: 1, sha256: sha256(bytes), kind: 'file' as const };
-      await world.vault.putOnce(item.key, bytes);
+      await fixture.vault.putOnce(item.key, bytes);
       for (const copies of [true, false]) {
-        const stray = world.destination('bank-a', { copies }, { account: MEMBERS['bank-b'] });
+        const stray = fixture.destination('bank-a', { copies }, { account: MEMBERS['bank-b'] });
         const put = stray.put(
           item,
           async function* () {
@@ -189,7 +194,7 @@ if (binary === undefined) {
         expect(error).toBeInstanceOf(MemberRefused);
         expect((error as MemberRefused).fault.name).toBe('ACCESS_DENIED');
       }
-      expect(await world.share('bank-a').get(item.key)).toBeUndefined();
+      expect(await fixture.share('bank-a').get(item.key)).toBeUndefined();
     });
 
     test('a body of other bytes than were sealed is refused by the server itself, too', async () => {
@@ -201,15 +206,15 @@ if (binary === undefined) {
       };
       // As on AWS, where no body is hashed here before it is sent.
       for (const otherServer of [true, false]) {
-        const put = world.destination('bank-a', { copies: false, otherServer }).put(item, forged, never);
+        const put = fixture.destination('bank-a', { copies: false, otherServer }).put(item, forged, never);
         await expect(put).rejects.toMatchObject({ name: 'HistoryDamaged' });
       }
-      expect(await world.share('bank-a').get('forged')).toBeUndefined();
+      expect(await fixture.share('bank-a').get('forged')).toBeUndefined();
     });
 
     test('a member that grants reads is read back within a week; another byte, and an object that is gone, are found', async () => {
-      const { vault } = world;
-      const { client, account } = world.members['bank-c'];
+      const { vault } = fixture;
+      const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-readable';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));
       const all = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
@@ -224,12 +229,12 @@ if (binary === undefined) {
       );
       let now = Date.parse('2026-11-02T12:00:00Z');
       const registry = { vault, clock: { now: () => new Date(now) }, network, by: 'a test' };
-      const destination = knownToOverwrite(world.destination('bank-c', { copies: false }, { bucket }));
+      const destination = knownToOverwrite(fixture.destination('bank-c', { copies: false }, { bucket }));
       const ports = { ...registry, signer: history.keys.signer, openDestination: () => destination, signal: never };
       const place = { kind: 'bucket', bucket, region: 'us-east-1', account } as const;
       const readable = (await updateMember(registry, 'readable', { what: 'register', destination: place })).value;
       expect((await checkDestinationAndRecordResult(ports, readable)).check).toMatchObject({ faults: [], reads: true });
-      const closed = world.destination('bank-b', { copies: false });
+      const closed = fixture.destination('bank-b', { copies: false });
       expect(await closed.mayRead?.(never)).toBe(false);
       const target = (await updateMember(registry, 'readable', { what: 'set', environmentBackupTarget: true })).value;
       const [delivered] = await deliverOrThrow(ports, [target]);
@@ -260,18 +265,18 @@ if (binary === undefined) {
     // That the policy keeps us from overwriting is not shown here: no server that can be had knows `s3:if-none-match`,
     // nor the condition of a copy. The fake over HTTP and the simulation of IAM show it.
     test('a check is content with versions, where the server knows no condition that refuses to overwrite', async () => {
-      expect(await world.destination('bank-b', { copies: false }).check()).toEqual([]);
+      expect(await fixture.destination('bank-b', { copies: false }).check()).toEqual([]);
     });
 
     test('a check names a bucket that lets us delete, and one that lets us add anywhere', async () => {
-      const { client, account } = world.members['bank-c'];
+      const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-open';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));
       const Resource = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
       const Statement = [{ Effect: 'Allow', Principal: { AWS: [account, US] }, Action: 's3:*', Resource }];
       const Policy = JSON.stringify({ Version: '2012-10-17', Statement });
       await client.send(new PutBucketPolicyCommand({ Bucket: bucket, Policy }));
-      const faults = await world.destination('bank-c', { copies: false }, { bucket }).check();
+      const faults = await fixture.destination('bank-c', { copies: false }, { bucket }).check();
       expect(faults.map(({ name }) => name)).toEqual(['OVERWRITABLE', 'DELETABLE', 'WIDE_OPEN']);
     });
   });

@@ -8,68 +8,68 @@ const body = Buffer.from('a chain file of many blocks');
 const KEY = 'chain/consortium/slot-1-block-0-9.rlp';
 const item: Deliverable = { key: KEY, size: body.length, sha256: sha256(body), kind: 'file' };
 
-let world: MemberBucketFixture;
+let fixture: MemberBucketFixture;
 beforeEach(async () => {
-  world = await startMemberBucketFixture();
-  world.lay(SOURCE + KEY, body);
+  fixture = await startMemberBucketFixture();
+  fixture.lay(SOURCE + KEY, body);
 });
-afterEach(() => world.stop());
+afterEach(() => fixture.stop());
 
 async function* bytes(): AsyncGenerator<Uint8Array> {
   for (const byte of body) yield Buffer.of(byte);
 }
 const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
-const inParts = () => createS3Destination({ ...world.options, partsFrom: 5 }, world.clock);
+const inParts = () => createS3Destination({ ...fixture.options, partsFrom: 5 }, fixture.clock);
 
 describe('an answer that is lost after the object was made', () => {
   test('of a body leaves no more known than that something is there', async () => {
-    world.fake.plan('PutObject', 'drop after');
-    expect(await put(world.streaming)).toEqual({ outcome: 'there' });
-    expect(world.held(KEY)).toEqual(body);
+    fixture.fake.plan('PutObject', 'drop after');
+    expect(await put(fixture.streaming)).toEqual({ outcome: 'there' });
+    expect(fixture.held(KEY)).toEqual(body);
   });
 
   test.each([
     ['an upload', () => put(inParts())],
-    ['a copy', () => put(world.copying)],
+    ['a copy', () => put(fixture.copying)],
   ])('of %s is known to be ours, by an upload that is gone', async (_, send) => {
     // S3 may look at the key first, and say that it is taken.
-    world.fake.plan('CompleteMultipartUpload', 'drop after');
-    world.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
+    fixture.fake.plan('CompleteMultipartUpload', 'drop after');
+    fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     expect(await send()).toEqual({ outcome: 'written', encryption: 'AES256' });
   });
 
   test('of a small object that claims a place is known to be ours, too', async () => {
-    world.fake.plan('CompleteMultipartUpload', 'drop after');
-    world.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
+    fixture.fake.plan('CompleteMultipartUpload', 'drop after');
+    fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     const claim: Deliverable = { ...item, asClaim: true };
-    expect(await world.streaming.put(claim, bytes, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
+    expect(await fixture.streaming.put(claim, bytes, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
   });
 
   test('but by somebody else who was first, by an upload that is still there', async () => {
-    world.fake.plan('CompleteMultipartUpload', 'drop');
-    world.fake.onRequest = ({ operation }) => {
-      if (operation === 'CompleteMultipartUpload') world.lay(PREFIX + KEY, Buffer.from('theirs'));
+    fixture.fake.plan('CompleteMultipartUpload', 'drop');
+    fixture.fake.onRequest = ({ operation }) => {
+      if (operation === 'CompleteMultipartUpload') fixture.lay(PREFIX + KEY, Buffer.from('theirs'));
     };
     expect(await put(inParts())).toEqual({ outcome: 'there' });
-    expect(world.held(KEY)).toEqual(Buffer.from('theirs'));
-    expect(world.fake.memory.uploads.size).toBe(0);
+    expect(fixture.held(KEY)).toEqual(Buffer.from('theirs'));
+    expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
   test('is told from a key that was taken before the first try, whatever became of the upload', async () => {
-    world.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
-    world.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
+    fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
+    fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
   test('is not settled by an upload that is gone when the answer to its end was lost, too', async () => {
-    world.fake.plan('CompleteMultipartUpload', 'drop after');
-    world.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
-    world.fake.plan('AbortMultipartUpload', 'drop after');
+    fixture.fake.plan('CompleteMultipartUpload', 'drop after');
+    fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
+    fixture.fake.plan('AbortMultipartUpload', 'drop after');
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
   test('of an upload that S3 then does not know is left to the next delivery', async () => {
-    world.fake.plan('CompleteMultipartUpload', 'drop after');
+    fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     await expect(put(inParts())).rejects.toBeInstanceOf(MemberUnavailable);
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });

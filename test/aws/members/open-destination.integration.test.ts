@@ -10,10 +10,10 @@ async function* body() {
   yield bytes;
 }
 
-let world: MemberBucketFixture;
+let fixture: MemberBucketFixture;
 const before = { ...process.env };
 beforeEach(async () => {
-  world = await startMemberBucketFixture();
+  fixture = await startMemberBucketFixture();
   Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' });
 });
 afterEach(async () => {
@@ -21,35 +21,35 @@ afterEach(async () => {
     if (before[name] === undefined) delete process.env[name];
     else process.env[name] = before[name];
   }
-  await world.stop();
+  await fixture.stop();
 });
 
 const bucket = { kind: 'bucket', bucket: 'bank-a', region: 'eu-central-1', account: OWNER } as const;
 const names = { network: 'acme', member: 'bank-a' };
 
 test('a member’s bucket is opened as the registry has it, and is sent what the vault gives', async () => {
-  const destination = { ...bucket, endpoint: world.fake.endpoint };
+  const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   // Never asked: a role of AWS is none of another server.
   const roleArn = 'arn:aws:iam::999999999999:role/ledgerhold-acme-delivery';
-  const opened = openS3Destination({ ...names, destination, roleArn }, world.clock);
+  const opened = openS3Destination({ ...names, destination, roleArn }, fixture.clock);
   expect(opened.url).toBe(`s3://bank-a/${PREFIX}`);
-  expect(world.fake.log).toEqual([]);
+  expect(fixture.fake.log).toEqual([]);
   expect(await opened.put(item, body, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
-  expect(world.held('chain/x')).toEqual(bytes);
+  expect(fixture.held('chain/x')).toEqual(bytes);
 });
 
 test('of a vault in a bucket of the same servers bytes are copied, of one elsewhere they are sent', async () => {
-  const destination = { ...bucket, endpoint: world.fake.endpoint };
-  world.lay(`${SOURCE}chain/x`, bytes);
+  const destination = { ...bucket, endpoint: fixture.fake.endpoint };
+  fixture.lay(`${SOURCE}chain/x`, bytes);
   const source = { bucket: 'vault', prefix: 'acme', region: 'eu-central-1', account: OWNER };
   const copying = openS3Destination(
-    { ...names, destination, source: { ...source, endpoint: world.fake.endpoint } },
-    world.clock,
+    { ...names, destination, source: { ...source, endpoint: fixture.fake.endpoint } },
+    fixture.clock,
   );
   await copying.put(item, body, AbortSignal.any([]));
-  const sending = openS3Destination({ ...names, destination, source }, world.clock);
+  const sending = openS3Destination({ ...names, destination, source }, fixture.clock);
   await sending.put({ ...item, key: 'chain/y' }, body, AbortSignal.any([]));
-  expect(world.fake.log.map(({ operation }) => operation)).toEqual([
+  expect(fixture.fake.log.map(({ operation }) => operation)).toEqual([
     'HeadObject',
     'CreateMultipartUpload',
     'UploadPartCopy',
@@ -59,9 +59,9 @@ test('of a vault in a bucket of the same servers bytes are copied, of one elsewh
 });
 
 test('of a bucket that was found sound before, its check misses what was left there then', async () => {
-  const destination = { ...bucket, endpoint: world.fake.endpoint };
-  expect(await openS3Destination({ ...names, destination }, world.clock).check()).toEqual([]);
-  world.fake.memory.objects.clear();
-  const opened = openS3Destination({ ...names, destination, wasSound: true }, world.clock);
+  const destination = { ...bucket, endpoint: fixture.fake.endpoint };
+  expect(await openS3Destination({ ...names, destination }, fixture.clock).check()).toEqual([]);
+  fixture.fake.memory.objects.clear();
+  const opened = openS3Destination({ ...names, destination, wasSound: true }, fixture.clock);
   expect(await opened.check()).toMatchObject([{ name: 'EMPTIED' }]);
 });

@@ -3,16 +3,16 @@ import { createAddAndReadPolicy, PREFIX, SOURCE, startMemberBucketFixture } from
 
 /** With a canary of its own for each check. */
 async function bucket(kind: 'streaming' | 'copying', partsFrom = Number.MAX_SAFE_INTEGER, reads = false) {
-  const world = await startMemberBucketFixture({ partsFrom });
-  if (reads) world.fake.memory.allows = createAddAndReadPolicy(world.fake.memory);
+  const fixture = await startMemberBucketFixture({ partsFrom });
+  if (reads) fixture.fake.memory.allows = createAddAndReadPolicy(fixture.fake.memory);
   let now = Date.parse('2026-11-24T12:00:00Z');
-  world.clock.now = () => new Date((now += 1000));
+  fixture.clock.now = () => new Date((now += 1000));
   return {
-    destination: world[kind],
-    held: async (key: string) => world.held(key),
-    plant: async (key: string, bytes: Uint8Array) => world.lay(PREFIX + key, bytes),
-    provide: async (key: string, bytes: Uint8Array) => world.lay(SOURCE + key, bytes),
-    cleanup: world.stop,
+    destination: fixture[kind],
+    held: async (key: string) => fixture.held(key),
+    plant: async (key: string, bytes: Uint8Array) => fixture.lay(PREFIX + key, bytes),
+    provide: async (key: string, bytes: Uint8Array) => fixture.lay(SOURCE + key, bytes),
+    cleanup: fixture.stop,
   };
 }
 

@@ -32,14 +32,14 @@ const item: Deliverable = { key: KEY, size: body.length, sha256: sha256(body), k
 const OURS_KEY = `arn:aws:kms:eu-central-1:999999999999:key/1`;
 const MEMBERS_KEY = `arn:aws:kms:eu-central-1:${OWNER}:key/1`;
 
-let world: MemberBucketFixture;
+let fixture: MemberBucketFixture;
 let streams: number;
 beforeEach(async () => {
-  world = await startMemberBucketFixture();
+  fixture = await startMemberBucketFixture();
   streams = 0;
-  world.lay(SOURCE + KEY, body);
+  fixture.lay(SOURCE + KEY, body);
 });
-afterEach(() => world.stop());
+afterEach(() => fixture.stop());
 
 async function* bytes(): AsyncGenerator<Uint8Array> {
   streams += 1;
@@ -47,10 +47,10 @@ async function* bytes(): AsyncGenerator<Uint8Array> {
 }
 const put = (to: Destination, of = item, signal = never) => to.put(of, bytes, signal);
 const inParts = (more: Partial<S3DestinationOptions> = {}) =>
-  createS3Destination({ ...world.options, partsFrom: 5, ...more }, world.clock);
+  createS3Destination({ ...fixture.options, partsFrom: 5, ...more }, fixture.clock);
 /** An object of 5 GiB, which its bytes are not. */
 const large: Deliverable = { ...item, key: 'chain/consortium/large', size: 5 * GIB };
-const layLarge = () => world.lay(SOURCE + large.key, Buffer.from('large'), { claims: 5 * GIB });
+const layLarge = () => fixture.lay(SOURCE + large.key, Buffer.from('large'), { claims: 5 * GIB });
 const race = { status: 409, code: 'ConditionalRequestConflict' };
 
 type Proof = (held: Buffer) => Partial<Stored>;
@@ -62,13 +62,13 @@ const bySha256: Proof = () => ({ attested: 'sha256' });
 
 /** Each way to put an object, the call that makes it one, and what S3 says then of the bytes that it has. */
 const WAYS: [string, Operation, () => Promise<unknown>, string, Proof][] = [
-  ['a body', 'PutObject', () => put(world.streaming), KEY, bySha256],
+  ['a body', 'PutObject', () => put(fixture.streaming), KEY, bySha256],
   ['a body in parts', 'CompleteMultipartUpload', () => put(inParts()), KEY, byCrc32],
-  ['a copy', 'CompleteMultipartUpload', () => put(world.copying), KEY, byCrc64],
+  ['a copy', 'CompleteMultipartUpload', () => put(fixture.copying), KEY, byCrc64],
   [
     'a copy in several parts',
     'CompleteMultipartUpload',
-    () => (layLarge(), put(world.copying, large)),
+    () => (layLarge(), put(fixture.copying, large)),
     large.key,
     byCrc64,
   ],
@@ -85,13 +85,13 @@ async function refusalOf(work: Promise<unknown>): Promise<MemberRefused> {
 
 describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   test('says how it was stored, and names owner, condition and encryption, and nothing else of its own', async () => {
-    const { fake } = world;
+    const { fake } = fixture;
     const stored = await send();
     expect(stored).toEqual({
       outcome: 'written',
       encryption: 'AES256',
       versionId: expect.stringContaining('version-of-'),
-      ...proof(world.held(key) ?? Buffer.alloc(0)),
+      ...proof(fixture.held(key) ?? Buffer.alloc(0)),
     });
     for (const { headers } of fake.log) {
       expect(headers['x-amz-expected-bucket-owner']).toBe(OWNER);
@@ -106,23 +106,23 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 
   test('under the member’s key is asked for, and answered, with its full ARN', async () => {
     const kmsKey = MEMBERS_KEY;
-    const options = { ...world.options, kmsKey };
-    world.streaming = createS3Destination(options, world.clock);
-    world.copying = createS3Destination({ ...options, source: world.source }, world.clock);
-    world.options = options;
+    const options = { ...fixture.options, kmsKey };
+    fixture.streaming = createS3Destination(options, fixture.clock);
+    fixture.copying = createS3Destination({ ...options, source: fixture.source }, fixture.clock);
+    fixture.options = options;
     expect(await send()).toMatchObject({ outcome: 'written', encryption: MEMBERS_KEY });
   });
 
   test('goes into a bucket that locks what comes, by default', async () => {
-    world.fake.memory.bucket.locksByDefault = true;
+    fixture.fake.memory.bucket.locksByDefault = true;
     expect(await send()).toMatchObject({ outcome: 'written' });
   });
 
   test('to a key that is taken is there, and leaves what lies there', async () => {
-    world.lay(PREFIX + key, Buffer.from('theirs'));
+    fixture.lay(PREFIX + key, Buffer.from('theirs'));
     expect(await send()).toEqual({ outcome: 'there' });
-    expect(world.held(key)).toEqual(Buffer.from('theirs'));
-    expect(world.fake.memory.uploads.size).toBe(0);
+    expect(fixture.held(key)).toEqual(Buffer.from('theirs'));
+    expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
   test.each<[string, Fault]>([
@@ -132,10 +132,10 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['a success that holds an error', { status: 200, code: 'InternalError' }],
     ['a cut connection', 'drop'],
   ])('meets %s, and is sent again', async (__, fault) => {
-    world.fake.plan(commit, fault, 2);
+    fixture.fake.plan(commit, fault, 2);
     expect(await send()).toMatchObject({ outcome: 'written' });
     // Full jitter: at most so much.
-    expect(world.waits.slice(-2)).toEqual([400, 800]);
+    expect(fixture.waits.slice(-2)).toEqual([400, 800]);
   });
 
   test.each<[string, Fault]>([
@@ -144,11 +144,11 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['successes that hold errors', { status: 200, code: 'InternalError' }],
     ['cut connections', 'drop'],
   ])('that meets nothing but %s is unavailable, and leaves nothing', async (__, fault) => {
-    world.fake.plan(commit, fault, 6);
+    fixture.fake.plan(commit, fault, 6);
     await expect(send()).rejects.toBeInstanceOf(MemberUnavailable);
-    expect(world.seen(commit)).toHaveLength(6);
-    expect(world.held(key)).toBeUndefined();
-    expect(world.fake.memory.uploads.size).toBe(0);
+    expect(fixture.seen(commit)).toHaveLength(6);
+    expect(fixture.held(key)).toBeUndefined();
+    expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
   test.each([
@@ -162,12 +162,12 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   ])(
     'that is answered %i %s is refused at once as %s, with a remedy for the member',
     async (status, code, name, says) => {
-      world.fake.plan(commit, { status, code });
+      fixture.fake.plan(commit, { status, code });
       const { fault } = await refusalOf(send());
       expect(fault).toMatchObject({ name, remedy: expect.stringContaining(says) });
-      expect(world.seen(commit)).toHaveLength(1);
-      expect(world.held(key)).toBeUndefined();
-      expect(world.fake.memory.uploads.size).toBe(0);
+      expect(fixture.seen(commit)).toHaveLength(1);
+      expect(fixture.held(key)).toBeUndefined();
+      expect(fixture.fake.memory.uploads.size).toBe(0);
     },
   );
 
@@ -176,28 +176,28 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['AccessDenied', 'ACCESS_DENIED'],
   ])('is understood at once if %s comes inside a 200', async (code, means) => {
     if (commit === 'PutObject') return;
-    world.fake.plan(commit, { status: 200, code });
+    fixture.fake.plan(commit, { status: 200, code });
     const end = await send().catch(({ fault }: MemberRefused) => fault.name);
     expect(end).toEqual(means);
-    expect(world.seen(commit)).toHaveLength(1);
+    expect(fixture.seen(commit)).toHaveLength(1);
   });
 
   test.each(['ExpiredToken', 'InvalidAccessKeyId', 'RequestTimeTooSkewed'])(
     'that fails by our own %s is no member’s fault',
     async (code) => {
-      world.fake.plan(commit, { status: 403, code });
+      fixture.fake.plan(commit, { status: 403, code });
       await expect(send()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
     },
   );
 
   test('to a bucket that another account owns now gets no byte there', async () => {
-    world.fake.memory.owners.set('bank-a', '666666666666');
+    fixture.fake.memory.owners.set('bank-a', '666666666666');
     expect((await refusalOf(send())).fault.name).toBe('ACCESS_DENIED');
-    expect([...world.fake.memory.objects.keys()].filter((each) => each.startsWith(PREFIX))).toEqual([]);
+    expect([...fixture.fake.memory.objects.keys()].filter((each) => each.startsWith(PREFIX))).toEqual([]);
   });
 
   test('that S3 encrypts with another key than was agreed on is refused', async () => {
-    world.fake.memory.encrypts = () => ({
+    fixture.fake.memory.encrypts = () => ({
       'x-amz-server-side-encryption': 'aws:kms',
       'x-amz-server-side-encryption-aws-kms-key-id': OURS_KEY,
     });
@@ -206,20 +206,20 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 
   test('makes no call for a name that lies', async () => {
-    const options = { ...world.options, bucket: 'bank-222222222222-eu-central-1-an' };
-    world.streaming = createS3Destination(options, world.clock);
-    world.copying = createS3Destination({ ...options, source: world.source }, world.clock);
-    world.options = options;
+    const options = { ...fixture.options, bucket: 'bank-222222222222-eu-central-1-an' };
+    fixture.streaming = createS3Destination(options, fixture.clock);
+    fixture.copying = createS3Destination({ ...options, source: fixture.source }, fixture.clock);
+    fixture.options = options;
     expect((await refusalOf(send())).fault.name).toBe('NAME_LIES');
-    expect(world.fake.log).toEqual([]);
+    expect(fixture.fake.log).toEqual([]);
   });
 });
 
 describe('a body', () => {
   test('of which a server tells another SHA-256 than was sealed is not said to be attested', async () => {
-    const said = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
-    world.fake.memory.encrypts = () => said;
-    expect(await put(world.streaming)).toEqual({
+    const result = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
+    fixture.fake.memory.encrypts = () => result;
+    expect(await put(fixture.streaming)).toEqual({
       outcome: 'written',
       encryption: 'AES256',
       versionId: expect.anything(),
@@ -227,8 +227,8 @@ describe('a body', () => {
   });
 
   test('is signed with the digest that was sealed, and goes as it comes', async () => {
-    await put(world.streaming);
-    const [{ headers } = { headers: {} }] = world.seen('PutObject');
+    await put(fixture.streaming);
+    const [{ headers } = { headers: {} }] = fixture.seen('PutObject');
     expect(headers).toMatchObject({ 'x-amz-content-sha256': sha256(body), 'content-length': String(body.length) });
     expect(streams).toBe(1);
   });
@@ -237,13 +237,13 @@ describe('a body', () => {
     '%s of other bytes than were sealed makes no object, and is ours',
     async (way) => {
       const wrong = { ...item, sha256: sha256(Buffer.from('other')) };
-      await expect(put(way === 'a body' ? world.streaming : inParts(), wrong)).rejects.toBeInstanceOf(HistoryDamaged);
+      await expect(put(way === 'a body' ? fixture.streaming : inParts(), wrong)).rejects.toBeInstanceOf(HistoryDamaged);
       for (const size of [body.length - 1, body.length + 1]) {
         const off = { ...item, size };
-        await expect(put(way === 'a body' ? world.streaming : inParts(), off)).rejects.toBeInstanceOf(HistoryDamaged);
+        await expect(put(way === 'a body' ? fixture.streaming : inParts(), off)).rejects.toBeInstanceOf(HistoryDamaged);
       }
-      expect(world.held(KEY)).toBeUndefined();
-      expect(world.fake.memory.uploads.size).toBe(0);
+      expect(fixture.held(KEY)).toBeUndefined();
+      expect(fixture.fake.memory.uploads.size).toBe(0);
     },
   );
 
@@ -252,15 +252,15 @@ describe('a body', () => {
       for (let n = 0; n < 1_000_000; n += 1) yield body;
       throw new Error('was taken to its end');
     }
-    await expect(world.streaming.put(item, endless, never)).rejects.toBeInstanceOf(HistoryDamaged);
-    expect(world.held(KEY)).toBeUndefined();
+    await expect(fixture.streaming.put(item, endless, never)).rejects.toBeInstanceOf(HistoryDamaged);
+    expect(fixture.held(KEY)).toBeUndefined();
   });
 
   test('that was damaged on the way is read and sent again', async () => {
-    world.fake.plan('PutObject', 'flip', 2);
-    expect(await put(world.streaming)).toMatchObject({ outcome: 'written' });
+    fixture.fake.plan('PutObject', 'flip', 2);
+    expect(await put(fixture.streaming)).toMatchObject({ outcome: 'written' });
     expect(streams).toBe(3);
-    expect(world.held(KEY)).toEqual(body);
+    expect(fixture.held(KEY)).toEqual(body);
   });
 
   test('in parts survives a line that breaks at every part', async () => {
@@ -270,14 +270,14 @@ describe('a body', () => {
       for (let at = 0; at < long.length; at += 500_000) yield long.subarray(at, at + 500_000);
     }
     let parts = 0;
-    world.fake.onRequest = ({ operation }) => {
-      if (operation === 'UploadPart' && parts++ % 2 === 0) world.fake.plan('UploadPart', 'drop');
+    fixture.fake.onRequest = ({ operation }) => {
+      if (operation === 'UploadPart' && parts++ % 2 === 0) fixture.fake.plan('UploadPart', 'drop');
     };
     expect(await inParts().put(of, source, never)).toMatchObject({ outcome: 'written' });
     expect(parts).toBe(6);
     expect(
       createHash('sha256')
-        .update(world.held(KEY) ?? '')
+        .update(fixture.held(KEY) ?? '')
         .digest('hex'),
     ).toBe(of.sha256);
   });
@@ -285,53 +285,57 @@ describe('a body', () => {
 
 /** Of a missing object S3 says 403 to whom may not list. */
 const hide = () => {
-  world.fake.memory.objects.delete(SOURCE + KEY);
-  world.fake.memory.bucket.lists = false;
+  fixture.fake.memory.objects.delete(SOURCE + KEY);
+  fixture.fake.memory.bucket.lists = false;
 };
 
 describe('a copy', () => {
   test('takes no byte, tag or metadata through or along', async () => {
-    world.fake.memory.objects.set(SOURCE + KEY, {
+    fixture.fake.memory.objects.set(SOURCE + KEY, {
       body,
       modified: new Date(),
       metadata: { 'x-amz-meta-ledgerhold-write': 'mark' },
     });
-    await put(world.copying);
+    await put(fixture.copying);
     expect(streams).toBe(0);
-    expect(world.fake.log.map(({ operation, body: sent }) => [operation, sent.length])).toEqual([
+    expect(fixture.fake.log.map(({ operation, body: sent }) => [operation, sent.length])).toEqual([
       ['HeadObject', 0],
       ['CreateMultipartUpload', 0],
       ['UploadPartCopy', 0],
       ['CompleteMultipartUpload', expect.any(Number)],
     ]);
-    expect(world.seen('CreateMultipartUpload')[0]?.headers).toMatchObject({ 'x-amz-checksum-algorithm': 'CRC64NVME' });
-    const [{ headers } = { headers: {} }] = world.seen('UploadPartCopy');
+    expect(fixture.seen('CreateMultipartUpload')[0]?.headers).toMatchObject({
+      'x-amz-checksum-algorithm': 'CRC64NVME',
+    });
+    const [{ headers } = { headers: {} }] = fixture.seen('UploadPartCopy');
     expect(headers).toMatchObject({
       'x-amz-copy-source': `vault/${SOURCE}${KEY}`,
       'x-amz-source-expected-bucket-owner': OWNER,
       'x-amz-copy-source-if-match': `"${createHash('md5').update(body).digest('hex')}"`,
     });
     expect(headers).not.toHaveProperty('x-amz-copy-source-range');
-    expect(world.fake.memory.objects.get(PREFIX + KEY)?.metadata).toEqual({});
+    expect(fixture.fake.memory.objects.get(PREFIX + KEY)?.metadata).toEqual({});
   });
 
   test('of what was read anyway is a body: S3 then has its digest', async () => {
-    expect(await put(world.copying, { ...item, kind: 'document', bytes: body })).toMatchObject({ outcome: 'written' });
-    expect(world.fake.log.map(({ operation }) => operation)).toEqual(['PutObject']);
+    expect(await put(fixture.copying, { ...item, kind: 'document', bytes: body })).toMatchObject({
+      outcome: 'written',
+    });
+    expect(fixture.fake.log.map(({ operation }) => operation)).toEqual(['PutObject']);
   });
 
   test('of a large object is made in parts of 512 MiB', async () => {
     layLarge();
-    await put(world.copying, large);
-    expect(world.seen('UploadPartCopy')).toHaveLength(10);
-    expect(String(world.held(large.key))).toMatch(/^\[bytes=0-536870911\].*\[bytes=4831838208-5368709119\]$/);
+    await put(fixture.copying, large);
+    expect(fixture.seen('UploadPartCopy')).toHaveLength(10);
+    expect(String(fixture.held(large.key))).toMatch(/^\[bytes=0-536870911\].*\[bytes=4831838208-5368709119\]$/);
   });
 
   test('that lost a race is begun again from the start, as S3 wants it', async () => {
-    world.fake.plan('CompleteMultipartUpload', race);
-    expect(await put(world.copying)).toMatchObject({ outcome: 'written' });
+    fixture.fake.plan('CompleteMultipartUpload', race);
+    expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
     const made = ['CreateMultipartUpload', 'UploadPartCopy', 'CompleteMultipartUpload'];
-    expect(world.fake.log.slice(1).map(({ operation }) => operation)).toEqual([
+    expect(fixture.fake.log.slice(1).map(({ operation }) => operation)).toEqual([
       ...made,
       'AbortMultipartUpload',
       ...made,
@@ -340,90 +344,90 @@ describe('a copy', () => {
 
   test('survives a line that breaks at every part, and is taken back if one part is refused', async () => {
     layLarge();
-    world.fake.plan('UploadPartCopy', 'drop', 10);
-    expect(await put(world.copying, large)).toMatchObject({ outcome: 'written' });
-    world.fake.memory.objects.delete(PREFIX + large.key);
-    world.fake.plan('UploadPartCopy', { status: 403, code: 'AccessDenied' });
-    expect((await refusalOf(put(world.copying, large))).fault.name).toBe('ACCESS_DENIED');
-    expect(world.held(large.key)).toBeUndefined();
-    expect(world.fake.memory.uploads.size).toBe(0);
+    fixture.fake.plan('UploadPartCopy', 'drop', 10);
+    expect(await put(fixture.copying, large)).toMatchObject({ outcome: 'written' });
+    fixture.fake.memory.objects.delete(PREFIX + large.key);
+    fixture.fake.plan('UploadPartCopy', { status: 403, code: 'AccessDenied' });
+    expect((await refusalOf(put(fixture.copying, large))).fault.name).toBe('ACCESS_DENIED');
+    expect(fixture.held(large.key)).toBeUndefined();
+    expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
   test('whose parts are not copied within its time is taken back: nobody pays for what does not come through', async () => {
     layLarge();
     const within = (milliseconds: number) =>
-      createS3Destination({ ...world.options, source: world.source, copyWithin: milliseconds }, world.clock);
-    world.fake.plan('UploadPartCopy', 'stall', 3);
+      createS3Destination({ ...fixture.options, source: fixture.source, copyWithin: milliseconds }, fixture.clock);
+    fixture.fake.plan('UploadPartCopy', 'stall', 3);
     await expect(put(within(1_000), large)).rejects.toMatchObject({
       name: 'MemberUnavailable',
       message: expect.stringContaining(large.key),
     });
-    expect(world.held(large.key)).toBeUndefined();
-    expect(world.fake.memory.uploads.size).toBe(0);
+    expect(fixture.held(large.key)).toBeUndefined();
+    expect(fixture.fake.memory.uploads.size).toBe(0);
     expect(await put(within(60_000), large)).toMatchObject({ outcome: 'written' });
   });
 
   test.each<[string, () => void, object]>([
-    ['missing', () => void world.fake.memory.objects.delete(SOURCE + KEY), HistoryDamaged],
-    ['cut', () => world.lay(SOURCE + KEY, body.subarray(1)), HistoryDamaged],
-    ['another by its digest', () => world.lay(SOURCE + KEY, body, { sha256: 'AAAA' }), HistoryDamaged],
+    ['missing', () => void fixture.fake.memory.objects.delete(SOURCE + KEY), HistoryDamaged],
+    ['cut', () => fixture.lay(SOURCE + KEY, body.subarray(1)), HistoryDamaged],
+    ['another by its digest', () => fixture.lay(SOURCE + KEY, body, { sha256: 'AAAA' }), HistoryDamaged],
     ['not to be seen', () => hide(), VaultUnavailable],
-    ['another’s', () => void world.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
-    ['away', () => world.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
+    ['another’s', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
+    ['away', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
   ])(
     'of an object that is %s in the vault is not the member’s fault, and asks nothing of it',
     async (_, harm, error) => {
       harm();
-      await expect(put(world.copying)).rejects.toBeInstanceOf(error);
-      expect(world.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
+      await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
+      expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
     },
   );
 
   test.each<[string, () => void]>([
-    ['is removed', () => void world.fake.memory.objects.delete(SOURCE + KEY)],
-    ['becomes another', () => world.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
+    ['is removed', () => void fixture.fake.memory.objects.delete(SOURCE + KEY)],
+    ['becomes another', () => fixture.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
   ])('of an object that %s between look and copy is not the member’s fault either', async (_, harm) => {
-    world.fake.onRequest = ({ operation }) => {
+    fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') harm();
     };
-    await expect(put(world.copying)).rejects.toBeInstanceOf(HistoryDamaged);
-    expect(world.held(KEY)).toBeUndefined();
+    await expect(put(fixture.copying)).rejects.toBeInstanceOf(HistoryDamaged);
+    expect(fixture.held(KEY)).toBeUndefined();
   });
 });
 
 test('a right to the key that is missing is named as the key’s, though S3 calls it AccessDenied', async () => {
   const message = 'not authorized to perform: kms:GenerateDataKey on this resource';
-  world.fake.plan('PutObject', { status: 403, code: 'AccessDenied', message });
-  expect((await refusalOf(put(world.streaming))).fault.name).toBe('KEY_UNUSABLE');
+  fixture.fake.plan('PutObject', { status: 403, code: 'AccessDenied', message });
+  expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');
 });
 
 test('without credentials nothing is tried again, and no member is to blame', async () => {
   const none = async () => Promise.reject(Object.assign(new Error('none'), { name: 'CredentialsProviderError' }));
-  const client = createMemberS3Client({ region: 'eu-central-1', endpoint: world.fake.endpoint, credentials: none });
-  const destination = createS3Destination({ ...world.options, client }, world.clock);
+  const client = createMemberS3Client({ region: 'eu-central-1', endpoint: fixture.fake.endpoint, credentials: none });
+  const destination = createS3Destination({ ...fixture.options, client }, fixture.clock);
   await expect(put(destination)).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
-  expect(world.waits).toEqual([]);
+  expect(fixture.waits).toEqual([]);
   client.destroy();
 });
 
 test('a success that nobody can read is as good as a lost answer', async () => {
-  world.fake.plan('CompleteMultipartUpload', { status: 200, code: '<<<&' });
-  expect(await put(world.copying)).toMatchObject({ outcome: 'written' });
+  fixture.fake.plan('CompleteMultipartUpload', { status: 200, code: '<<<&' });
+  expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
 });
 
 describe('the policy of the member', () => {
   test('that stops to allow in the middle refuses, and leaves what was delivered', async () => {
-    await put(world.streaming);
-    world.fake.memory.allows = () => false;
-    expect((await refusalOf(put(world.streaming, { ...item, key: 'chain/consortium/next' }))).fault.name).toBe(
+    await put(fixture.streaming);
+    fixture.fake.memory.allows = () => false;
+    expect((await refusalOf(put(fixture.streaming, { ...item, key: 'chain/consortium/next' }))).fault.name).toBe(
       'ACCESS_DENIED',
     );
-    expect(world.held(KEY)).toEqual(body);
+    expect(fixture.held(KEY)).toEqual(body);
   });
 
   test('is all that delivery needs: no read, list or delete is ever tried', async () => {
     const asked = new Set<string>();
-    world.fake.memory.allows = (request) => {
+    fixture.fake.memory.allows = (request) => {
       if (!isAllowedAddOnly(request)) asked.add(request.operation);
       return isAllowedAddOnly(request);
     };

@@ -85,9 +85,12 @@ describe('starting a dump', () => {
     const handles = [await captures().start(order), await captures().start(order)];
     expect(new Set(handles.map((each) => JSON.parse(each.slice(5)).task)).size).toBe(1);
     expect(ecs.tasks()).toHaveLength(1);
-    const told = ecs.tasks()[0]?.input.overrides.containerOverrides[0].environment ?? [];
-    expect(told.map(({ name }) => name)).toEqual(['LEDGERHOLD_ORDER']);
-    expect(JSON.parse(told[0]?.value ?? '')).toMatchObject({ fence: 1, source: { urlSecretArn: expect.any(String) } });
+    const variables = ecs.tasks()[0]?.input.overrides.containerOverrides[0].environment ?? [];
+    expect(variables.map(({ name }) => name)).toEqual(['LEDGERHOLD_ORDER']);
+    expect(JSON.parse(variables[0]?.value ?? '')).toMatchObject({
+      fence: 1,
+      source: { urlSecretArn: expect.any(String) },
+    });
   });
 
   test('of another attempt is another task', async () => {
@@ -200,9 +203,9 @@ describe('waiting for a dump', () => {
     [{ ...stopped, containers: [{ exitCode: 0 }] }, 'DumpTaskStopped', 'exit code 0'],
     [{ ...stopped, stoppedReason: 'Capacity is unavailable at this time' }, 'NoTaskCapacity', 'no capacity'],
     [{ lastStatus: 'HIBERNATING' }, 'DumpTaskUnknown', 'HIBERNATING'],
-  ])('of a task that is %j fails as %s', async (said, name, message) => {
+  ])('of a task that is %j fails as %s', async (taskState, name, message) => {
     const given = await handle();
-    ecs.say(said);
+    ecs.say(taskState);
     await expect(poll(given)).rejects.toMatchObject({ name, message: expect.stringContaining(message) });
   });
 

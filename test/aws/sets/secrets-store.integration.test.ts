@@ -7,7 +7,7 @@ import { getIdentitiesSecretName } from '../../../src/core/deployed-names.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
-import { captureRejection, dumpError } from '../../support/said.ts';
+import { captureRejection, dumpError } from '../../support/errors.ts';
 
 const secretId = getIdentitiesSecretName('acme', 'validator-1');
 const run = { network: 'acme', node: 'validator-1', slot: '2026-11-21T10:00:00Z', fence: 1 };

@@ -14,7 +14,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus, holdStatusThen } from '../../fakes/snapshots/world.ts';
+import { holdStatus, holdStatusThen } from '../../fakes/snapshots/state.ts';
 
 const order: CaptureOrder = {
   network: NetworkName.parse('acme'),
@@ -70,7 +70,7 @@ describe('a snapshot', () => {
     expect(created()).toMatchObject([
       { params: { Tags: [...TAGS, ...owners].slice(0, 49).map(({ Key }) => ({ Key })) } },
     ]);
-    expect(rds.world.snapshots.get(ID)?.shape.TagList?.slice(0, 8)).toEqual([...TAGS, ...owners.slice(0, 2)]);
+    expect(rds.state.snapshots.get(ID)?.shape.TagList?.slice(0, 8)).toEqual([...TAGS, ...owners.slice(0, 2)]);
     pass(120);
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
@@ -112,7 +112,7 @@ describe('a snapshot', () => {
     const cluster = createRdsSource({ kind: 'cluster', id: 'aurora' }, reach());
     const handle = await cluster.start?.(long);
     expect(await cluster.start?.(long)).toBe(handle);
-    const [name = ''] = [...rds.world.clusterSnapshots.keys()];
+    const [name = ''] = [...rds.state.clusterSnapshots.keys()];
     expect(name).toMatch(/^ledgerhold-10-my-network-22-my-synchronizer-node-1-[0-9a-f]+$/);
     expect([name.length, created().length]).toEqual([63, 1]);
     pass(120);
@@ -122,7 +122,7 @@ describe('a snapshot', () => {
     const [found] = await janitor.list(long.node);
     expect(found).toMatchObject({ id: buildSnapshotId(long, sha256), name, fence: 1 });
     expect(await janitor.remove(found as ManagedSnapshot)).toBe('removed');
-    expect(rds.world.clusterSnapshots.size).toBe(0);
+    expect(rds.state.clusterSnapshots.size).toBe(0);
   });
 
   test('is asked for once, whichever answer is lost; a repeated start and a repeated finish change nothing', async () => {
@@ -140,7 +140,7 @@ describe('a snapshot', () => {
 
   test('of the same name is adopted only with the same source, attempt and predecessors', async () => {
     const foreign = async (source: string, tags: typeof TAGS) => {
-      rds.world.snapshots.clear();
+      rds.state.snapshots.clear();
       rds.addInstance('other');
       await rds.call('CreateDBSnapshot', { DBSnapshotIdentifier: ID, DBInstanceIdentifier: source, Tags: tags });
       return start();
@@ -162,7 +162,7 @@ describe('a snapshot', () => {
 describe('a source', () => {
   const refused = async (name: string, text: string, address?: RdsSource) => {
     await expect(start(address)).rejects.toMatchObject({ name, message: expect.stringContaining(text) });
-    expect(rds.world.snapshots.size + rds.world.clusterSnapshots.size).toBe(0);
+    expect(rds.state.snapshots.size + rds.state.clusterSnapshots.size).toBe(0);
   };
 
   test.each([
@@ -200,15 +200,15 @@ describe('a source', () => {
   });
 
   test('under the default key is refused where its snapshots are to be copied, and a disabled key is named', async () => {
-    const { KmsKeyId = '' } = rds.world.instances.get('ledger')?.shape ?? {};
+    const { KmsKeyId = '' } = rds.state.instances.get('ledger')?.shape ?? {};
     const address = { kind: 'instance', id: 'ledger' } as const;
     await expect(start(address, { isDefaultKey: async (key) => key === KmsKeyId })).rejects.toThrow('default key');
-    rds.world.disabledKeys.add(KmsKeyId);
+    rds.state.disabledKeys.add(KmsKeyId);
     await refused('SourceUnusable', 'cannot use the KMS key', address);
   });
 
   test('whose quota is reached, or who is throttled, says so; what cannot heal is not called throttled', async () => {
-    rds.world.quota = 0;
+    rds.state.quota = 0;
     await refused('SourceUnusable', 'no more snapshots');
     for (const [code, name] of [
       ['Throttling', 'RdsUnavailable'],
@@ -230,7 +230,7 @@ describe('a poll', () => {
     ['deleting', 'SnapshotFailed'],
     ['paused', 'UnknownStatus'],
   ])('of a snapshot that is %s ends in %s', async (status, name) => {
-    rds.world.course = () => holdStatusThen(30, 'creating', holdStatus(status));
+    rds.state.course = () => holdStatusThen(30, 'creating', holdStatus(status));
     const handle = await start();
     await expect(ends().poll(handle, 0)).resolves.toMatchObject({ ended: false, lookAgainSeconds: 15 });
     pass(60);
@@ -240,11 +240,11 @@ describe('a poll', () => {
 
   test('of a snapshot that RDS does not list yet goes on', async () => {
     const handle = await start();
-    const own = rds.world.snapshots.get(ID);
-    rds.world.snapshots.delete(ID);
+    const own = rds.state.snapshots.get(ID);
+    rds.state.snapshots.delete(ID);
     pass(30);
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: false, progress: { message: 'not listed yet' } });
-    if (own) rds.world.snapshots.set(ID, own);
+    if (own) rds.state.snapshots.set(ID, own);
     pass(90);
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
@@ -252,16 +252,16 @@ describe('a poll', () => {
   test('of a snapshot that somebody deleted, or put another in its place, is no success', async () => {
     const handle = await start();
     pass(120);
-    const own = rds.world.snapshots.get(ID);
-    rds.world.snapshots.delete(ID);
+    const own = rds.state.snapshots.get(ID);
+    rds.state.snapshots.delete(ID);
     await expect(ends().poll(handle, 0)).rejects.toMatchObject({ name: 'SnapshotFailed' });
-    if (own) rds.world.snapshots.set(ID, { ...own, shape: { ...own.shape, TagList: [] } });
+    if (own) rds.state.snapshots.set(ID, { ...own, shape: { ...own.shape, TagList: [] } });
     await expect(ends().poll(handle, 0)).rejects.toMatchObject({ name: 'SnapshotFailed' });
     await expect(ends().finish(handle)).rejects.toMatchObject({ name: 'SnapshotFailed' });
   });
 
   test('tells of 45 min without progress, which the receipt keeps, and fails after 4 h', async () => {
-    rds.world.course = () => (seconds) =>
+    rds.state.course = () => (seconds) =>
       seconds < 4 * 3600 - 1 ? { status: 'creating', percent: seconds < 60 ? 0 : 40 } : { status: 'available' };
     const handle = await start();
     const polled = async (seconds: number) => {
@@ -295,7 +295,7 @@ describe('what proves a predecessor', () => {
   });
 
   test.each([
-    ['gone', () => void rds.world.snapshots.delete(ID)],
+    ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in a status that nobody knows', () => turned('napping')],
   ])('is not one that is %s', async (_, damage) => {
@@ -318,6 +318,6 @@ describe('what proves a predecessor', () => {
 });
 
 const turned = (status: string): void => {
-  const snapshot = rds.world.snapshots.get(ID);
+  const snapshot = rds.state.snapshots.get(ID);
   if (snapshot !== undefined) snapshot.course = holdStatus(status);
 };

@@ -30,11 +30,11 @@ beforeEach(() => {
 
 /** Deletes a database. RDS retains its log. */
 function remove(kind: 'instance' | 'cluster', id: string, resource: string): void {
-  const living = kind === 'instance' ? rds.world.instances : rds.world.clusters;
+  const living = kind === 'instance' ? rds.state.instances : rds.state.clusters;
   const gone = living.get(id);
   if (gone === undefined) throw new Error(`there is no ${id}`);
   living.delete(id);
-  rds.world.retained.set(resource, { ...gone, name: id, deletedAt: time });
+  rds.state.retained.set(resource, { ...gone, name: id, deletedAt: time });
 }
 
 describe.each(SOURCES)('the log of an %s', (kind, id) => {

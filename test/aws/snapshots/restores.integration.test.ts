@@ -6,7 +6,7 @@ import { buildRestoreTags, matchesSnapshotReferenceTags, type RdsTarget } from '
 import { describeSettingsNotRestored } from '../../../src/core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 import {
   captureRestoreTarget,
   MANIFEST,
@@ -140,7 +140,7 @@ describe('a restore', () => {
     expect((await runRestoreSteps(own, place)).steps.at(-1)).toBe('done');
     // The call that is repeated before anybody has looked finds its own name, too.
     await createSnapshotRestorer(place.client).restore(own, buildRestoreTags(MANIFEST, own));
-    expect(rds.world.instances.size + rds.world.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
+    expect(rds.state.instances.size + rds.state.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
   });
 
   test.each(['ledger', 'aurora', 'multi-az'])('beside %s stops where something else has the name', async (id) => {
@@ -173,8 +173,8 @@ describe('a snapshot that is to be restored', () => {
     const copies = createSnapshotRestorer(place.client);
     const found = await copies.snapshot(own);
     expect([found?.status, matchesSnapshotReferenceTags(own, found?.tags ?? {})]).toEqual(['available', true]);
-    rds.world.snapshots.clear();
-    rds.world.clusterSnapshots.clear();
+    rds.state.snapshots.clear();
+    rds.state.clusterSnapshots.clear();
     expect(await copies.snapshot(own)).toBeUndefined();
     await expect(copies.restore(own, {})).rejects.toMatchObject({
       name: 'RdsRefused',
@@ -185,9 +185,9 @@ describe('a snapshot that is to be restored', () => {
   test('that is not available, or whose key is disabled, is refused by RDS’s own code', async () => {
     const own = await target({ kind: 'instance', id: 'ledger' });
     const copies = createSnapshotRestorer(place.client);
-    rds.world.disabledKeys.add(own.snapshot.kmsKey ?? '');
+    rds.state.disabledKeys.add(own.snapshot.kmsKey ?? '');
     await expect(copies.restore(own, {})).rejects.toMatchObject({ code: 'KMSKeyNotAccessible' });
-    const snapshot = rds.world.snapshots.get(own.snapshot.id);
+    const snapshot = rds.state.snapshots.get(own.snapshot.id);
     if (snapshot !== undefined) snapshot.course = holdStatus('creating');
     await expect(copies.restore(own, {})).rejects.toMatchObject({ code: 'InvalidDBSnapshotState' });
     expect(await copies.find(own)).toBeUndefined();
@@ -236,9 +236,9 @@ describe('storage, tags and log exports', () => {
       const fromSet = await target({ kind, id: 'owned' });
       const log = { source: 'owned', to: Instant.parse(new Date(time - 1000).toISOString()), deleted: 'db-1' };
       const toPoint = { ...fromSet, beside: 'to-a-point', log };
-      const living = kind === 'cluster' ? rds.world.clusters : rds.world.instances;
+      const living = kind === 'cluster' ? rds.state.clusters : rds.state.instances;
       const source = living.get('owned');
-      if (source !== undefined) rds.world.retained.set('db-1', { ...source, name: 'owned', deletedAt: time });
+      if (source !== undefined) rds.state.retained.set('db-1', { ...source, name: 'owned', deletedAt: time });
       living.delete('owned');
       await runRestoreSteps(fromSet, place);
       await runRestoreSteps(toPoint, place);

@@ -5,7 +5,7 @@ import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../../src/
 import { NotQuiet } from '../../../src/core/sets/quiesce.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 
 const ledger: RdsSource = { kind: 'instance', id: 'ledger' };
 const aurora: RdsSource = { kind: 'cluster', id: 'aurora' };
@@ -49,14 +49,14 @@ const created = () => rds.log.filter(({ action }) => action.startsWith('Create')
 
 describe('servers whose writers are stopped', () => {
   test('are captured side by side, and the answer comes when all snapshots are available', async () => {
-    const said: string[] = [];
-    const captured = await capture([ledger, aurora], async (progress) => void said.push(progress));
+    const messages: string[] = [];
+    const captured = await capture([ledger, aurora], async (progress) => void messages.push(progress));
     expect(created()).toEqual([Date.parse('2026-11-01T00:00:00Z'), Date.parse('2026-11-01T00:00:00Z')]);
     expect(captured.map(({ artifacts }) => artifacts[0]?.key.split('/').at(-1))).toEqual([
       'at-ledger.snapshot.json',
       'at-aurora.snapshot.json',
     ]);
-    expect(said).toEqual([
+    expect(messages).toEqual([
       'snapshot of ledger: 0 %, snapshot of aurora: 0 %',
       'snapshot of ledger: 50 %, snapshot of aurora: 50 %',
     ]);
@@ -65,7 +65,7 @@ describe('servers whose writers are stopped', () => {
   test.each([1, 2, 3, 4, 5, 6])('have one snapshot each, although RDS does not answer call %i', async (silent) => {
     rds.onCall(() => (rds.log.length === silent ? 'answer lost' : undefined));
     expect(await capture([ledger])).toHaveLength(1);
-    expect(rds.world.snapshots.size).toBe(1);
+    expect(rds.state.snapshots.size).toBe(1);
   });
 
   test('are not waited for once something writes', async () => {
@@ -77,7 +77,7 @@ describe('servers whose writers are stopped', () => {
   });
 
   test('do not keep the writers stopped for longer than half an hour', async () => {
-    rds.world.course = () => holdStatus('creating');
+    rds.state.course = () => holdStatus('creating');
     await expect(capture([ledger, aurora])).rejects.toMatchObject({
       name: 'StoppedTooLong',
       message: expect.stringContaining('the snapshot of ledger, aurora was not available after 30 minutes'),
@@ -86,7 +86,7 @@ describe('servers whose writers are stopped', () => {
   });
 
   test('are given up if RDS fails to make a snapshot', async () => {
-    rds.world.course = () => holdStatus('failed');
+    rds.state.course = () => holdStatus('failed');
     await expect(capture([ledger])).rejects.toMatchObject({ name: 'SnapshotFailed' });
   });
 });

@@ -17,7 +17,7 @@ const attempt = { network: 'acme', node: 'node-1', slot: 'slot-1', fence: 1 };
 const reading = { status: 'known', role: 'participant', identity: null, counters: [] };
 
 /** An instance with a volume for each database and one that no run may touch. */
-function world() {
+function fixture() {
   const ec2 = createFakeEc2();
   const on = (device: string) => ({ instance: 'i-00000001', device });
   ec2.volumes.set(PARTICIPANT, { ...on('/dev/sdf'), key: KEY });
@@ -40,7 +40,7 @@ function world() {
 
 describe('snapshots of EBS volumes', () => {
   test('those of one instance are requested by one call, which leaves its other volumes out', async () => {
-    const { ec2, begun, cut, creations } = world();
+    const { ec2, begun, cut, creations } = fixture();
     const snapshots = await cut([PARTICIPANT, SEQUENCER]);
     expect(creations()).toEqual(['CreateSnapshots']);
     expect([...ec2.snapshots.values()].map(({ volume }) => volume)).toEqual([PARTICIPANT, SEQUENCER]);
@@ -48,14 +48,14 @@ describe('snapshots of EBS volumes', () => {
   });
 
   test('those of several instances are requested each', async () => {
-    const { ec2, cut, creations } = world();
+    const { ec2, cut, creations } = fixture();
     ec2.volumes.set(SEQUENCER, { instance: 'i-00000002', device: '/dev/sdf' });
     expect([...(await cut([PARTICIPANT, SEQUENCER])).keys()]).toEqual([PARTICIPANT, SEQUENCER]);
     expect(creations()).toEqual(['CreateSnapshot', 'CreateSnapshot']);
   });
 
   test('a volume that was attached in between loses its snapshot again', async () => {
-    const { ec2, cut } = world();
+    const { ec2, cut } = fixture();
     ec2.refuse = (action) => {
       if (action === 'CreateSnapshots') ec2.volumes.set('vol-0000000d', { instance: 'i-00000001', device: '/dev/sdi' });
       return undefined;
@@ -65,12 +65,12 @@ describe('snapshots of EBS volumes', () => {
   });
 
   test('the set says all that a new volume needs, and which key', async () => {
-    const { ec2, cut, pauses } = world();
+    const { ec2, cut, pauses } = fixture();
     ec2.course = [{ status: 'pending', progress: '40%' }, { status: 'completed' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
-    const told: string[] = [];
-    const file = await snapshot?.waitUntilReady(reading, (line) => told.push(line));
-    expect([told, pauses]).toEqual([[`snapshot of ${PARTICIPANT}: pending, 40%`], [10]]);
+    const messages: string[] = [];
+    const file = await snapshot?.waitUntilReady(reading, (line) => messages.push(line));
+    expect([messages, pauses]).toEqual([[`snapshot of ${PARTICIPANT}: pending, 40%`], [10]]);
     const facts = Object.fromEntries(Object.entries(file?.notes ?? {}).map(([name, text]) => [`db.${name}`, text]));
     expect(findEbsVolume({ facts }, 'db')).toEqual({
       id: PARTICIPANT,
@@ -94,14 +94,14 @@ describe('snapshots of EBS volumes', () => {
     ['UnauthorizedOperation', 'Ec2Refused'],
     ['InternalError', 'Ec2Unavailable'],
   ])('%s is told as %s, and is not tried again', async (code, name) => {
-    const { ec2, cut, creations } = world();
+    const { ec2, cut, creations } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? code : undefined);
     await expect(cut([PARTICIPANT])).rejects.toMatchObject({ name });
     expect(creations()).toHaveLength(1);
   });
 
   test('a limit of one volume is not told as that of all', async () => {
-    const { ec2, cut } = world();
+    const { ec2, cut } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshots' ? 'ConcurrentSnapshotLimitExceeded' : undefined);
     await expect(cut([PARTICIPANT, SEQUENCER])).rejects.toThrow(`one of ${PARTICIPANT}, ${SEQUENCER} has`);
   });
@@ -109,7 +109,7 @@ describe('snapshots of EBS volumes', () => {
   test.each(['RequestLimitExceeded', 'SnapshotCreationPerVolumeRateExceeded'])(
     'after %s AWS is asked again, but not forever',
     async (code) => {
-      const { ec2, cut, pauses } = world();
+      const { ec2, cut, pauses } = fixture();
       let times = 2;
       ec2.refuse = (action) => (action === 'CreateSnapshot' && times-- > 0 ? code : undefined);
       expect((await cut([PARTICIPANT])).size).toBe(1);
@@ -120,14 +120,14 @@ describe('snapshots of EBS volumes', () => {
   );
 
   test('one that fails is told with the reason from AWS', async () => {
-    const { ec2, cut } = world();
+    const { ec2, cut } = fixture();
     ec2.course = [{ status: 'pending' }, { status: 'error', statusMessage: 'Given key ID is not accessible' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
     await expect(snapshot?.waitUntilReady()).rejects.toThrow(/failed: Given key ID is not accessible$/);
   });
 
   test('one that takes too long is told with its progress', async () => {
-    const { ec2, cut, pauses } = world();
+    const { ec2, cut, pauses } = fixture();
     ec2.course = [{ status: 'pending', progress: '7%' }];
     const snapshot = (await cut([PARTICIPANT], { readyWithin: 60 })).get(PARTICIPANT);
     await expect(snapshot?.waitUntilReady()).rejects.toMatchObject({
@@ -138,7 +138,7 @@ describe('snapshots of EBS volumes', () => {
   });
 
   test('whoever waits for one stops with the run', async () => {
-    const { ec2, cut } = world();
+    const { ec2, cut } = fixture();
     ec2.course = [{ status: 'pending' }];
     const run = new AbortController();
     const snapshot = (await cut([PARTICIPANT], { signal: run.signal })).get(PARTICIPANT);
@@ -149,7 +149,7 @@ describe('snapshots of EBS volumes', () => {
 
 describe('the janitor of EBS snapshots', () => {
   test('sees those of one node alone, and whether a volume can be made from them', async () => {
-    const { ec2, reach, cut } = world();
+    const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     ec2.course = [{ status: 'error' }];
     await cut([SEQUENCER]);
@@ -163,7 +163,7 @@ describe('the janitor of EBS snapshots', () => {
   });
 
   test('deletes one, or says that an AMI needs it', async () => {
-    const { ec2, reach, cut } = world();
+    const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     const janitor = createEbsJanitor('acme', reach);
     const [snapshot] = await janitor.list('node-1');
@@ -188,29 +188,29 @@ describe('a volume on EC2 is looked at before the writers stop', () => {
     });
 
   test('and is fine', async () => {
-    const { ec2 } = world();
+    const { ec2 } = fixture();
     await look(ec2, PARTICIPANT);
     expect(ec2.snapshots.size).toBe(0);
   });
 
   test('and does not exist', async () => {
-    await expect(look(world().ec2, 'vol-12345678')).rejects.toThrow(/vol-12345678' does not exist/);
+    await expect(look(fixture().ec2, 'vol-12345678')).rejects.toThrow(/vol-12345678' does not exist/);
   });
 
   test('and is attached nowhere, as the old one after a restore', async () => {
-    const { ec2 } = world();
+    const { ec2 } = fixture();
     ec2.volumes.set(PARTICIPANT, {});
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'VolumeDetached' });
   });
 
   test('and may not be captured by this user', async () => {
-    const { ec2 } = world();
+    const { ec2 } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? 'UnauthorizedOperation' : undefined);
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'Ec2Refused' });
   });
 
   test('and is the one from which its instance boots', async () => {
-    const { ec2 } = world();
+    const { ec2 } = fixture();
     ec2.boot = PARTICIPANT;
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'BootVolume' });
   });

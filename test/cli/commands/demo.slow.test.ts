@@ -11,7 +11,7 @@ import type { Assessment } from '../../../src/core/findings.ts';
 import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
 import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
-import { type ProgramResult, waitForResult } from '../../support/cli/world.ts';
+import { type ProgramResult, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
@@ -117,14 +117,14 @@ const hasPostgres = () =>
     expect(new Set(sets.map(({ slot }) => slot.slice(0, 10))).size).toBe(days);
   }
 
-  async function showsTheValidator(said: ProgramResult): Promise<void> {
-    expect(said).toMatchObject({ status: 0, json: SHOWN });
+  async function showsTheValidator(printed: ProgramResult): Promise<void> {
+    expect(printed).toMatchObject({ status: 0, json: SHOWN });
     // Nothing is left running, and nothing but what one can look at: a vault of this run and what opens it.
     expect(await running()).toEqual([]);
     expect(await leftovers()).toEqual([]);
     expect(await prove()).toMatchObject({
       status: 0,
-      json: { code: 'PROVEN_DEEP', sets: [{ set: (said.json['backup'] as { set: string }).set }] },
+      json: { code: 'PROVEN_DEEP', sets: [{ set: (printed.json['backup'] as { set: string }).set }] },
     });
   }
 
@@ -133,14 +133,14 @@ const hasPostgres = () =>
   withNodes(
     'shows a backup, its proof, two kinds of damage found, a restore test, a chain of real nodes, and a restore',
     async () => {
-      const said = await waitForResult(start(['demo', '--json', '--verbose']));
-      await showsTheValidator(said);
-      expect(said.stderr).toContain('a mock of');
-      expect(said.json['chain']).toMatchObject(CHAIN);
-      expect(said.stderr).toMatch(/ConsensusStalled: .*bank-b NodeUnavailable/);
+      const printed = await waitForResult(start(['demo', '--json', '--verbose']));
+      await showsTheValidator(printed);
+      expect(printed.stderr).toContain('a mock of');
+      expect(printed.json['chain']).toMatchObject(CHAIN);
+      expect(printed.stderr).toMatch(/ConsensusStalled: .*bank-b NodeUnavailable/);
       const restored = { outcome: 'passed', set: 'consortium/16' };
-      if (findGeth('1.17.8') !== undefined) expect(said.json['chain']).toMatchObject({ drill: restored });
-      if (await hasPostgres()) showsARestore(said.json);
+      if (findGeth('1.17.8') !== undefined) expect(printed.json['chain']).toMatchObject({ drill: restored });
+      if (await hasPostgres()) showsARestore(printed.json);
       expect((await prove()).json).toMatchObject({ chains: [{ node: 'consortium', head: HEAD }] });
       await expectGreenVault((await hasPostgres()) ? 15 : 4);
       if ((await hasPostgres()) && findGeth('1.17.8') !== undefined) await expectOneProblemAndMetReport();

@@ -66,9 +66,9 @@ test.each([
   ['a file without outputs', `network: acme\n${NODES}`, 'ledgerhold.yaml', 'the outputs have no vault of acme'],
   ['a missing file', `network: acme\n${NODES}`, 'missing.json', 'the outputs missing.json cannot be read'],
 ])('%s is refused, and the config stays as it was', async (_, text, outputs, why) => {
-  const said = await connect(text, outputs);
-  expect(said).toMatchObject({ exit: 2 });
-  expect(said.json()).toMatchObject({ code: 'OUTPUTS_MISSING' });
-  expect(JSON.stringify(said.json())).toContain(why);
+  const result = await connect(text, outputs);
+  expect(result).toMatchObject({ exit: 2 });
+  expect(result.json()).toMatchObject({ code: 'OUTPUTS_MISSING' });
+  expect(JSON.stringify(result.json())).toContain(why);
   expect(config()).toBe(text);
 });

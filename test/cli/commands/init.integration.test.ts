@@ -9,7 +9,7 @@ import { PROTOCOLS_WITH_EXAMPLE } from '../../../src/features/setup/create-confi
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { captureRejection } from '../../support/said.ts';
+import { captureRejection } from '../../support/errors.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 let cwd = '';

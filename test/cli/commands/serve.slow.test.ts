@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { signWebhookBody } from '../../../src/features/serve/notify.ts';
-import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/world.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
@@ -42,16 +42,16 @@ async function listener(calls: Call[]): Promise<Loopback> {
 }
 
 describeHere('serve', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let listening: Loopback;
   const calls: Call[] = [];
   const env = { HOOK_SECRET: 'shared' };
   const heard = () => calls.splice(0);
   /** A config with vaults of its own, `<name>-1` and `<name>-2`. */
   const configFor = (name: string, every: string, vault = `./${name}-1`) =>
-    world.config(
+    fixture.config(
       `${name}.yaml`,
-      `${world.yaml.replace('protocol: splice\n', `protocol: splice\n    every: ${every}\n`).replace('./vault', vault)}
+      `${fixture.yaml.replace('protocol: splice\n', `protocol: splice\n    every: ${every}\n`).replace('./vault', vault)}
 secondVault: { folder: ./${name}-2 }
 retention: { keepLast: 2 }
 notify:
@@ -60,21 +60,21 @@ notify:
   deadMansSwitch: { url: '${listening.origin}/ping' }
 `,
     );
-  const once = (config: string, more = {}) => world.run(['serve', '--once', '--config', config], { ...env, ...more });
+  const once = (config: string, more = {}) => fixture.run(['serve', '--once', '--config', config], { ...env, ...more });
   const setsIn = async (vault: string) =>
-    (await world.run(['sets', '--vault', vault])).json['sets'] as { set: string; state: string }[];
+    (await fixture.run(['sets', '--vault', vault])).json['sets'] as { set: string; state: string }[];
 
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
     listening = await listener(calls);
     await writeFile(
-      join(world.folder, 'tell.mjs'),
+      join(fixture.folder, 'tell.mjs'),
       `import { appendFileSync, readFileSync } from 'node:fs'; appendFileSync('told', readFileSync(0));`,
     );
   });
   afterAll(async () => {
     await listening[Symbol.asyncDispose]();
-    await world.stop();
+    await fixture.stop();
   });
 
   test('--once seals what is due, copies it, and pings', async () => {
@@ -89,11 +89,11 @@ notify:
     expect(heard().map(({ path }) => path)).toEqual(['/ping']);
     expect((await once(config)).json['nodes']).toMatchObject([{ state: 'done', outcome: 'already' }]);
     const copy = ['verify', '--all', '--vault', './once-2', '--public-key', 'public-key.pem'];
-    expect((await world.run(copy)).json).toMatchObject({ ok: true, code: 'PROVEN' });
+    expect((await fixture.run(copy)).json).toMatchObject({ ok: true, code: 'PROVEN' });
   });
 
   test('runs slot after slot, lets old sets expire in both vaults, and ends with 143 when it is terminated', async () => {
-    const server = world.start(['serve', '--config', await configFor('loop', '3 seconds')], env);
+    const server = fixture.start(['serve', '--config', await configFor('loop', '3 seconds')], env);
     const over = waitForResult(server);
     try {
       await pollUntilDefined(async () => (await setsIn('./loop-2')).length >= 6 || undefined, 'six sets', 500);
@@ -106,14 +106,14 @@ notify:
       // What was sealed last may not have been followed by its retention and copy, and the newest read one stays too.
       expect([2, 3, 4]).toContain(live);
       const proof = ['verify', '--all', '--vault', vault, '--public-key', 'public-key.pem'];
-      expect((await world.run(proof)).json).toMatchObject({ ok: true });
+      expect((await fixture.run(proof)).json).toMatchObject({ ok: true });
     }
   });
 
   test('tells a failure by command and by a signed webhook, does not ping, and tells the recovery', async () => {
     heard();
     const config = await configFor('fails', '1 week');
-    const failed = await once(config, { PARTICIPANT_DB_URL: world.network.server.url('gone') });
+    const failed = await once(config, { PARTICIPANT_DB_URL: fixture.network.server.url('gone') });
     expect({ status: failed.status, code: failed.json.code }).toEqual({ status: 2, code: 'NO_SUCH_DATABASE' });
     const [call, ...more] = heard();
     expect(more).toEqual([]);
@@ -128,7 +128,7 @@ notify:
       network: 'acme',
       error: { name: 'NoSuchDatabase' },
     });
-    expect((await readFile(join(world.folder, 'told'), 'utf8')).split('\n')).toContain(call?.body);
+    expect((await readFile(join(fixture.folder, 'told'), 'utf8')).split('\n')).toContain(call?.body);
 
     expect((await once(config)).status).toBe(0);
     expect(heard().map(({ path, body }) => (path === '/hook' ? JSON.parse(body).state : path))).toEqual([
@@ -139,7 +139,7 @@ notify:
 
   describeWithMount('on a small disk', () => {
     test('does not start a run whose set will not fit, leaves nothing half-written, and goes on when there is room', () => {
-      const disk = join(world.folder, 'full');
+      const disk = join(fixture.folder, 'full');
       return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('full', '3 seconds', './full/vault');
         expect((await once(config)).status).toBe(0);
@@ -149,18 +149,18 @@ notify:
         const full = await once(config);
         expect({ status: full.status, code: full.json.code }).toEqual({ status: 4, code: 'DISK_TOO_FULL' });
         // Of how much is free, nothing: the reserve has room to say why.
-        expect((await world.run(['status', '--config', config])).json['nodes']).toMatchObject([
+        expect((await fixture.run(['status', '--config', config])).json['nodes']).toMatchObject([
           { failed: { error: { name: 'DiskTooFull' } } },
         ]);
         const proof = ['verify', '--all', '--vault', './full/vault', '--public-key', 'public-key.pem'];
-        expect((await world.run(proof)).json).toMatchObject({ ok: true, code: 'PROVEN' });
+        expect((await fixture.run(proof)).json).toMatchObject({ ok: true, code: 'PROVEN' });
         await rm(join(disk, 'filler'));
         expect((await once(config)).status).toBe(0);
       });
     });
 
     test('--once tells once that the vault cannot be written, and once that it can', () => {
-      const disk = join(world.folder, 'frozen');
+      const disk = join(fixture.folder, 'frozen');
       const remount = (mode: string) => run('mount', ['-o', `remount,${mode}`, disk]);
       return withSmallDisk(disk, '64m', async () => {
         heard();
@@ -178,21 +178,21 @@ notify:
     });
 
     test('lets old sets expire where not a byte is free, and goes on in their room', () => {
-      const disk = join(world.folder, 'no-byte');
+      const disk = join(fixture.folder, 'no-byte');
       return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('no-byte', '3 seconds', './no-byte/vault');
         for (const slot of ['one', 'two', 'three']) {
-          expect((await world.run(['backup', '--config', config, '--slot', slot])).status).toBe(0);
+          expect((await fixture.run(['backup', '--config', config, '--slot', slot])).status).toBe(0);
         }
-        const text = await readFile(join(world.folder, config), 'utf8');
-        await writeFile(join(world.folder, config), text.replace('keepLast: 2', 'keepLast: 1'));
+        const text = await readFile(join(fixture.folder, config), 'utf8');
+        await writeFile(join(fixture.folder, config), text.replace('keepLast: 2', 'keepLast: 1'));
         await writeFile(join(disk, 'filler'), Buffer.alloc(2 ** 26)).catch(() => {});
         expect((await statfs(disk)).bavail).toBe(0);
         expect((await once(config)).status).toBe(0);
         const states = (await setsIn('./no-byte/vault')).map(({ state }) => state);
         expect(states).toEqual(['expired', 'expired', 'expired', 'kept']);
         const proof = ['verify', '--all', '--vault', './no-byte/vault', '--public-key', 'public-key.pem'];
-        expect((await world.run(proof)).json).toMatchObject({ ok: true, code: 'PROVEN' });
+        expect((await fixture.run(proof)).json).toMatchObject({ ok: true, code: 'PROVEN' });
       });
     });
   });

@@ -70,8 +70,8 @@ describe('verify --dumps', () => {
     ['app-223', 0, 'ORDERED'],
     ['app-225', 1, 'VIOLATED'],
   ])('compares %s with its participant at 224', async (app, exit, code) => {
-    const said = await verify(app, 'validator');
-    expect([said.exit, said.json()['code']]).toEqual([exit, code]);
+    const result = await verify(app, 'validator');
+    expect([result.exit, result.json()['code']]).toEqual([exit, code]);
   });
 
   test('finds each database in a dump of a whole server', async () => {
@@ -100,9 +100,9 @@ describe('verify --dumps', () => {
     ['without positions', ['no-position', 'a-sequencer'], 3, 'POSITIONS_MISSING'],
     ['alone', ['a-participant'], 3, 'NOTHING_TO_COMPARE'],
   ])('names dumps that are %s, with a remedy', async (_, files, exit, code) => {
-    const said = await verify(...files);
-    expect(said.exit).toBe(exit);
-    expect(said.json()['findings']).toContainEqual(
+    const result = await verify(...files);
+    expect(result.exit).toBe(exit);
+    expect(result.json()['findings']).toContainEqual(
       expect.objectContaining({
         code,
         text: expect.stringContaining(files[0] ?? ''),
@@ -139,8 +139,8 @@ whenRecorded(
       [['b-mediator', 'a-sequencer'], 1],
       [['validator-splice-0.4.15-EMPTY', 'a-participant'], 3],
     ])('%j ends with %i', async (names, exit) => {
-      const said = await verify(...names.map((name) => join(fixtures ?? '', 'canton', `${name}.dump`)));
-      expect(said.exit).toBe(exit);
+      const result = await verify(...names.map((name) => join(fixtures ?? '', 'canton', `${name}.dump`)));
+      expect(result.exit).toBe(exit);
     });
   },
 );

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 describe('verify of a vault with members', () => {

@@ -6,14 +6,14 @@ import { createBarProgress } from '../../../src/cli/render/bars.ts';
 
 /** A terminal, as far as bars are drawn on it: everything that was ever written. */
 function terminal() {
-  let said = '';
+  let printed = '';
   const stream = new Writable({
     write: (chunk: Buffer, _encoding, done) => {
-      said += chunk.toString();
+      printed += chunk.toString();
       done();
     },
   });
-  const seen = () => stripVTControlCharacters(said).split('\n');
+  const seen = () => stripVTControlCharacters(printed).split('\n');
   return { sink: Object.assign(stream, { isTTY: true, columns: 80, rows: 24 }), seen };
 }
 

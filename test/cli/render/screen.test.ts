@@ -23,15 +23,15 @@ const FOREIGN = [
 const shows = (text: string) => !/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(text.replaceAll('\n', ''));
 
 function written(json: boolean, print: (to: ReturnType<typeof createScreen>) => unknown) {
-  const said = { stdout: '', stderr: '' };
-  const sink = (name: keyof typeof said) => ({
+  const printed = { stdout: '', stderr: '' };
+  const sink = (name: keyof typeof printed) => ({
     write: (text: string, done?: () => void) => {
-      said[name] += text;
+      printed[name] += text;
       done?.();
     },
   });
   print(createScreen({ stdout: sink('stdout'), stderr: sink('stderr') }, { config: '', json, quiet: false }));
-  return { ...said, lines: `${said.stdout}${said.stderr}`.split('\n').length - 1 };
+  return { ...printed, lines: `${printed.stdout}${printed.stderr}`.split('\n').length - 1 };
 }
 
 describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {

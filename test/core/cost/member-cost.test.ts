@@ -12,7 +12,7 @@ import { estimateMemberCost, type MemberLoad } from '../../../src/core/cost/memb
 import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -37,12 +37,12 @@ const lineOf = (what: string, more: Partial<MemberLoad> = {}) => cost(more).line
 const COUNTED = { get: 'reads', list: 'writes', stat: 'writes', putOnce: 'writes' } as const;
 
 async function counted(manifests: number, files: number, before: number, chainFiles = true) {
-  const world = createDeliveryFixture();
-  for (let n = 0; n < before; n++) await world.history.seal(Buffer.from(`before ${n}`));
-  await world.join('bank-a');
-  await world.act('bank-a', { what: 'set', chainFiles });
+  const fixture = createDeliveryFixture();
+  for (let n = 0; n < before; n++) await fixture.history.seal(Buffer.from(`before ${n}`));
+  await fixture.join('bank-a');
+  await fixture.act('bank-a', { what: 'set', chainFiles });
   const requests = { reads: 0, writes: 0 };
-  const vault = new Proxy(world.vault, {
+  const vault = new Proxy(fixture.vault, {
     get: (target, name: keyof typeof COUNTED) => {
       const value: unknown = Reflect.get(target, name);
       if (typeof value !== 'function' || !(name in COUNTED)) return value;
@@ -53,12 +53,12 @@ async function counted(manifests: number, files: number, before: number, chainFi
     },
   }) as Vault;
 
-  const common = { ...world.registry, vault, journal: { note: () => {}, failure: () => {} }, serves: () => true };
-  const ports = { ...common, signer: unprovenSigner, timeBudgetMs: 1e9, openDestination: world.openDestination };
+  const common = { ...fixture.registry, vault, journal: { note: () => {}, failure: () => {} }, serves: () => true };
+  const ports = { ...common, signer: unprovenSigner, timeBudgetMs: 1e9, openDestination: fixture.openDestination };
   const member = MemberId.parse('bank-a');
   if (before > 0) await deliverMember({ member }, ports);
   for (let n = 0; n < manifests; n++) {
-    await world.history.seal(...Array.from({ length: files }, (_, i) => Buffer.from(`${n} ${i}`)));
+    await fixture.history.seal(...Array.from({ length: files }, (_, i) => Buffer.from(`${n} ${i}`)));
   }
   Object.assign(requests, { reads: 0, writes: 0 });
   await deliverMember({ member }, ports);

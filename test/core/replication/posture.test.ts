@@ -19,18 +19,18 @@ const primary = (given: Partial<Primary>): Primary => ({
 });
 
 function part(role: string, given: Partial<Primary>, declared?: Mode): Replicated {
-  const said = primary({ server: role, ...given });
+  const observed = primary({ server: role, ...given });
   return {
     id: `n/${role}`,
     role,
-    server: said.server,
+    server: observed.server,
     declared,
     laws: canton.laws,
-    found: detectReplicationMode(said),
+    found: detectReplicationMode(observed),
   };
 }
 
-const told = (one: Replicated, others: readonly Replicated[] = []) =>
+const listProblems = (one: Replicated, others: readonly Replicated[] = []) =>
   listReplicationConcerns(one, [one, ...others]).map(({ level, text }) => `${level} ${text}`);
 
 const SYNCHRONOUS = { names: 'b', standbys: [site('b', true)] };
@@ -43,7 +43,7 @@ describe('a sequencer', () => {
     ['has no standby at all', {}],
     ['has none, and waits for its own disk', { commit: 'local' }],
   ])('is well if it %s', (_, given) => {
-    expect(told(part('sequencer', given))).toEqual([]);
+    expect(listProblems(part('sequencer', given))).toEqual([]);
   });
 
   test.each([
@@ -64,11 +64,13 @@ describe('a sequencer', () => {
     ['does not show its standbys', { names: 'b', hidden: 1 }, /^unknown .*may not see/],
     ['does not show what it streams to, which may be a base backup', { hidden: 1 }, /^unknown .*may not see/],
   ])('is not if it %s', (_, given, text) => {
-    expect(told(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
+    expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });
 
   test('cannot be declared asynchronous', () => {
-    expect(told(part('sequencer', ASYNCHRONOUS, 'asynchronous'))).toEqual([expect.stringMatching(/^fail .*fork/)]);
+    expect(listProblems(part('sequencer', ASYNCHRONOUS, 'asynchronous'))).toEqual([
+      expect.stringMatching(/^fail .*fork/),
+    ]);
   });
 
   test('says which standby may lack events', () => {
@@ -82,11 +84,11 @@ describe('a sequencer', () => {
 describe('a participant', () => {
   test('may replicate asynchronously, unless an app on another server reads from it', () => {
     const one = part('participant', ASYNCHRONOUS);
-    expect(told(one)).toEqual([]);
-    expect(told(one, [part('app', { server: 'participant' })])).toEqual([]);
-    expect(told(one, [part('app', {})])).toEqual([expect.stringMatching(/^warn .*n\/app can be ahead/)]);
-    expect(told(part('participant', ASYNCHRONOUS, 'asynchronous'), [part('app', {})])).toEqual([]);
-    expect(told(part('participant', { hidden: 1 }))).toEqual([]);
+    expect(listProblems(one)).toEqual([]);
+    expect(listProblems(one, [part('app', { server: 'participant' })])).toEqual([]);
+    expect(listProblems(one, [part('app', {})])).toEqual([expect.stringMatching(/^warn .*n\/app can be ahead/)]);
+    expect(listProblems(part('participant', ASYNCHRONOUS, 'asynchronous'), [part('app', {})])).toEqual([]);
+    expect(listProblems(part('participant', { hidden: 1 }))).toEqual([]);
   });
 
   test.each([
@@ -95,6 +97,6 @@ describe('a participant', () => {
     // Somebody copies the database.
     ['none', ASYNCHRONOUS, /says no standby, but it has asynchronous replication .* to b\)/],
   ] as const)('must be what the config declares: %s', (declared, given, text) => {
-    expect(told(part('participant', given, declared))).toEqual([expect.stringMatching(text)]);
+    expect(listProblems(part('participant', given, declared))).toEqual([expect.stringMatching(text)]);
   });
 });

@@ -66,9 +66,9 @@ describe('the quota', () => {
     const nodes = [validator, validator, validator];
     const [budget] = computeSnapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
-    const said = budget && describeBudgetOverrun(budget, nodes);
-    expect(said?.text).toContain('from day 6 on every run fails');
-    expect(said?.remedy).toBe(
+    const warning = budget && describeBudgetOverrun(budget, nodes);
+    expect(warning?.text).toContain('from day 6 on every run fails');
+    expect(warning?.remedy).toBe(
       'Write `retention: { keepLast: 6, daily: 3 }`, or ask Service Quotas for a quota of 150.',
     );
   });

@@ -18,7 +18,7 @@ interface FakeTask {
   readonly arn: string;
   readonly input: RunTaskInput;
   readonly program: ChildProcess | undefined;
-  said: Readonly<Record<string, unknown>>;
+  taskState: Readonly<Record<string, unknown>>;
 }
 
 /** Behaves as `ecs.md` says. `launch` starts a container's program, where there is one. */
@@ -39,7 +39,7 @@ export function createFakeEcs(launch: (environment: Environment) => ChildProcess
       input.overrides.containerOverrides[0].environment.map(({ name, value }) => [name, value]),
     );
     const arn = `arn:aws:ecs:eu-central-1:111111111111:task/dumps/${String(byToken.size + 1).padStart(32, '0')}`;
-    const task = { arn, input, program: launch(environment), said: {} };
+    const task = { arn, input, program: launch(environment), taskState: {} };
     byToken.set(input.clientToken, task);
     return task;
   };
@@ -69,13 +69,13 @@ export function createFakeEcs(launch: (environment: Environment) => ChildProcess
     plan: (operation: string, fault: EcsFault, times = 1) => {
       for (let time = 0; time < times; time += 1) planned.push({ operation, fault });
     },
-    say: (said: FakeTask['said']) => {
-      for (const task of byToken.values()) task.said = said;
+    say: (taskState: FakeTask['taskState']) => {
+      for (const task of byToken.values()) task.taskState = taskState;
     },
   };
 }
 
-function describeTask({ arn, program, said }: FakeTask) {
+function describeTask({ arn, program, taskState }: FakeTask) {
   const code = program === undefined ? null : getExitCode(program);
   const state =
     code === null
@@ -86,7 +86,7 @@ function describeTask({ arn, program, said }: FakeTask) {
           stoppedReason: 'Essential container in task exited',
           containers: [{ name: 'dump', exitCode: code }],
         };
-  return { taskArn: arn, ...state, ...said };
+  return { taskArn: arn, ...state, ...taskState };
 }
 
 function getExitCode({ exitCode, signalCode }: ChildProcess): number | null {

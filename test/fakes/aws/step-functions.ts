@@ -92,11 +92,11 @@ interface ServiceState {
   readonly fake: FakeStepFunctions;
 }
 
-function handleOperation(operation: string, body: Body, world: ServiceState): [number, Body] {
+function handleOperation(operation: string, body: Body, fixture: ServiceState): [number, Body] {
   try {
     const known = OPERATIONS[operation];
     if (known === undefined) throw new Refused('UnknownOperationException');
-    return [200, known(body, world)];
+    return [200, known(body, fixture)];
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     return [400, { __type: error.message, message: `${error.message} of ${operation}` }];
@@ -109,7 +109,7 @@ const getExecution = ({ executionArn }: Body, { stored }: ServiceState): Stored 
   return execution;
 };
 
-const OPERATIONS: Readonly<Record<string, (body: Body, world: ServiceState) => Body>> = {
+const OPERATIONS: Readonly<Record<string, (body: Body, fixture: ServiceState) => Body>> = {
   StartExecution: ({ stateMachineArn, name, input }, { machines, stored, fake }) => {
     const machine = machines.find((each) => each === stateMachineArn);
     if (machine === undefined) throw new Refused('StateMachineDoesNotExist');
@@ -123,9 +123,9 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: ServiceState) => B
     if (taken === undefined) setImmediate(() => void fake.onStart(execution));
     return { executionArn: arn, startDate: execution.start };
   },
-  DescribeExecution: (body, world) => {
-    const { arn, status, input, start, ending } = getExecution(body, world);
-    return { executionArn: arn, stateMachineArn: world.machine, status, startDate: start, input, ...ending };
+  DescribeExecution: (body, fixture) => {
+    const { arn, status, input, start, ending } = getExecution(body, fixture);
+    return { executionArn: arn, stateMachineArn: fixture.machine, status, startDate: start, input, ...ending };
   },
   ListExecutions: ({ statusFilter, nextToken }, { stored, machine, fake }) => {
     const all = (fake.unlisted ? [] : [...stored.values()]).filter(({ status }) => status === statusFilter).reverse();
@@ -140,8 +140,8 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: ServiceState) => B
     }));
     return { executions, ...(from + 2 < all.length ? { nextToken: String(from + 2) } : {}) };
   },
-  GetExecutionHistory: (body, world) => {
-    const { events } = getExecution(body, world);
+  GetExecutionHistory: (body, fixture) => {
+    const { events } = getExecution(body, fixture);
     const { reverseOrder, maxResults, nextToken } = body;
     const all = reverseOrder === true ? events.toReversed() : events;
     // Fewer than asked for, as the service may do.
@@ -150,11 +150,11 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: ServiceState) => B
     const more = from + size < all.length ? { nextToken: String(from + size) } : {};
     return { events: all.slice(from, from + size), ...more };
   },
-  RedriveExecution: (body, world) => {
-    const execution = getExecution(body, world);
+  RedriveExecution: (body, fixture) => {
+    const execution = getExecution(body, fixture);
     if (!['FAILED', 'TIMED_OUT', 'ABORTED'].includes(execution.status)) throw new Refused('ExecutionNotRedrivable');
     Object.assign(execution, { status: 'RUNNING', ending: {} });
-    setImmediate(() => void world.fake.onRedrive(execution));
+    setImmediate(() => void fixture.fake.onRedrive(execution));
     return { redriveDate: execution.start };
   },
 };

@@ -34,8 +34,8 @@ import type { RestoreSourceName } from '../../../src/features/lightning/restore/
 import { takeOverAndRestoreNewestDatabase } from '../../../src/features/lightning/restore/restore.ts';
 import { packStatements } from '../../../src/features/lightning/statements.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
-import { FlakyProxy } from './bad-line.ts';
 import { dumpDatabaseContents } from './contents.ts';
+import { FlakyProxy } from './flaky-proxy.ts';
 import { ModelNode, NodeAborted } from './node.ts';
 import { startInProcessPlugin, startInProcessWorker, type WorkerLifecycle } from './plugin.ts';
 import { startReplica } from './replica.ts';

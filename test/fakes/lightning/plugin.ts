@@ -27,17 +27,17 @@ interface InProcessWorkerOptions extends Pick<WorkerOptions, 'pause' | 'spooling
 export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerOptions): Worker {
   const input = new PassThrough();
   const heard = new PassThrough();
-  const said = new PassThrough();
+  const pluginOutput = new PassThrough();
   const output = new PassThrough();
   const ended = Promise.withResolvers<string>();
   const ends: (() => unknown)[] = [];
   let isDead = false;
   input.pipe(heard);
-  said.pipe(output);
+  pluginOutput.pipe(output);
   const kill = (): void => {
     isDead = true;
     input.unpipe(heard);
-    said.unpipe(output);
+    pluginOutput.unpipe(output);
     for (const end of ends) end();
     spooling?.close();
     ended.resolve('killed');
@@ -58,7 +58,7 @@ export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerO
     open: openAlive,
     pause: pauseAlive,
     input: heard,
-    output: said,
+    output: pluginOutput,
     ...(spooling && { spooling }),
   }).then(
     () => ended.resolve('done'),

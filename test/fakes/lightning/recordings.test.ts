@@ -1,3 +1,3 @@
-import { testModelAgainstRecordings } from './holds-to.ts';
+import { testModelAgainstRecordings } from './compare-recordings.ts';
 
 testModelAgainstRecordings(['a', 'b']);

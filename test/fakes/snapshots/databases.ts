@@ -1,5 +1,4 @@
 import type { DBCluster, DBInstance } from '@aws-sdk/client-rds';
-import { type Params, Refusal } from './wire.ts';
 import {
   assertKeyEnabled,
   assertValidIdentifier,
@@ -13,71 +12,72 @@ import {
   type RdsState,
   requireParam,
   requireResource,
-} from './world.ts';
+} from './state.ts';
+import { type Params, Refusal } from './wire.ts';
 
 /** The calls about instances and clusters; what they do is in `rds.md`. */
 export const databaseCalls: Handlers = {
-  DescribeDBInstances: (params, world) => {
+  DescribeDBInstances: (params, state) => {
     const one = 'DBInstanceIdentifier' in params;
     const id = one ? parseIdParam(params, 'DBInstanceIdentifier') : '';
     const all = one
-      ? [requireResource(world.instances, id, 'DBInstanceNotFound', 'DBInstance')]
-      : [...world.instances.values()];
+      ? [requireResource(state.instances, id, 'DBInstanceNotFound', 'DBInstance')]
+      : [...state.instances.values()];
     const clusters = filter(params, 'db-cluster-id');
     const some = all.filter(({ shape }) => clusters?.includes(shape.DBClusterIdentifier ?? '') ?? true);
     const { some: records, ...more } = paginate(some, params);
     return {
       DBInstances: records.map((each) => ({
         InstanceCreateTime: new Date(each.madeAt),
-        LatestRestorableTime: getRestoreWindow(world, each)?.to,
+        LatestRestorableTime: getRestoreWindow(state, each)?.to,
         ...each.shape,
-        DBInstanceStatus: getStatus(world, each).status,
+        DBInstanceStatus: getStatus(state, each).status,
       })),
       ...more,
     };
   },
-  DescribeDBClusters: (params, world) => {
+  DescribeDBClusters: (params, state) => {
     const one = 'DBClusterIdentifier' in params;
     const id = one ? parseIdParam(params, 'DBClusterIdentifier') : '';
     const all = one
-      ? [requireResource(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster')]
-      : [...world.clusters.values()];
+      ? [requireResource(state.clusters, id, 'DBClusterNotFoundFault', 'DBCluster')]
+      : [...state.clusters.values()];
     const { some: records, ...more } = paginate(all, params);
     return {
       DBClusters: records.map((each) => ({
         ClusterCreateTime: new Date(each.madeAt),
-        EarliestRestorableTime: getRestoreWindow(world, each)?.from,
-        LatestRestorableTime: getRestoreWindow(world, each)?.to,
+        EarliestRestorableTime: getRestoreWindow(state, each)?.from,
+        LatestRestorableTime: getRestoreWindow(state, each)?.to,
         ...each.shape,
-        Status: getStatus(world, each).status,
+        Status: getStatus(state, each).status,
       })),
       ...more,
     };
   },
-  RestoreDBInstanceFromDBSnapshot: (params, world) => {
+  RestoreDBInstanceFromDBSnapshot: (params, state) => {
     const id = parseIdParam(params, 'DBInstanceIdentifier');
     const from = requireResource(
-      world.snapshots,
+      state.snapshots,
       parseIdParam(params, 'DBSnapshotIdentifier'),
       'DBSnapshotNotFound',
       'DBSnapshot',
     );
-    assertNameFree(world.instances, id, 'DBInstanceAlreadyExists');
-    assertSnapshotAvailable(world, from, 'InvalidDBSnapshotState');
-    assertKeyEnabled(world, from.shape.KmsKeyId);
+    assertNameFree(state.instances, id, 'DBInstanceAlreadyExists');
+    assertSnapshotAvailable(state, from, 'InvalidDBSnapshotState');
+    assertKeyEnabled(state, from.shape.KmsKeyId);
     const { Engine, EngineVersion, AllocatedStorage, KmsKeyId, Encrypted } = from.shape;
     const shape = { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted: Encrypted };
-    return { DBInstance: createInstance(world, id, { ...shape, ...parseInstanceParams(params) }) };
+    return { DBInstance: createInstance(state, id, { ...shape, ...parseInstanceParams(params) }) };
   },
-  DescribeDBInstanceAutomatedBackups: (params, world) => {
+  DescribeDBInstanceAutomatedBackups: (params, state) => {
     const id = parseIdParam(params, 'DBInstanceIdentifier');
-    const all = listAutomatedBackups(world, world.instances, id, 'DBInstanceAutomatedBackupNotFound');
+    const all = listAutomatedBackups(state, state.instances, id, 'DBInstanceAutomatedBackupNotFound');
     const named = all.map(({ resource, ...each }) => ({ DBInstanceIdentifier: id, DbiResourceId: resource, ...each }));
     return { DBInstanceAutomatedBackups: named };
   },
-  DescribeDBClusterAutomatedBackups: (params, world) => {
+  DescribeDBClusterAutomatedBackups: (params, state) => {
     const id = parseIdParam(params, 'DBClusterIdentifier');
-    const all = listAutomatedBackups(world, world.clusters, id, 'DBClusterAutomatedBackupNotFoundFault');
+    const all = listAutomatedBackups(state, state.clusters, id, 'DBClusterAutomatedBackupNotFoundFault');
     const named = all.map(({ resource, ...each }) => ({
       DBClusterIdentifier: id,
       DbClusterResourceId: resource,
@@ -85,64 +85,64 @@ export const databaseCalls: Handlers = {
     }));
     return { DBClusterAutomatedBackups: named };
   },
-  RestoreDBInstanceToPointInTime: (params, world) => {
+  RestoreDBInstanceToPointInTime: (params, state) => {
     const id = parseIdParam(params, 'TargetDBInstanceIdentifier');
     const from =
       'SourceDbiResourceId' in params
         ? requireResource(
-            world.retained,
+            state.retained,
             requireParam(params, 'SourceDbiResourceId'),
             'DBInstanceAutomatedBackupNotFound',
             'Backup',
           )
         : requireResource(
-            world.instances,
+            state.instances,
             parseIdParam(params, 'SourceDBInstanceIdentifier'),
             'DBInstanceNotFound',
             'DBInstance',
           );
-    assertNameFree(world.instances, id, 'DBInstanceAlreadyExists');
-    assertRestorableTime(world, from, requireParam(params, 'RestoreTime'), 'PointInTimeRestoreNotEnabled');
-    assertKeyEnabled(world, from.shape.KmsKeyId);
+    assertNameFree(state.instances, id, 'DBInstanceAlreadyExists');
+    assertRestorableTime(state, from, requireParam(params, 'RestoreTime'), 'PointInTimeRestoreNotEnabled');
+    assertKeyEnabled(state, from.shape.KmsKeyId);
     const { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted } = from.shape;
     const shape = { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted };
-    return { DBInstance: createInstance(world, id, { ...shape, ...parseInstanceParams(params) }) };
+    return { DBInstance: createInstance(state, id, { ...shape, ...parseInstanceParams(params) }) };
   },
-  RestoreDBClusterToPointInTime: (params, world) => {
+  RestoreDBClusterToPointInTime: (params, state) => {
     const id = parseIdParam(params, 'DBClusterIdentifier');
     const deleted =
       'SourceDbClusterResourceId' in params ? requireParam(params, 'SourceDbClusterResourceId') : undefined;
     const from =
       deleted === undefined
         ? requireResource(
-            world.clusters,
+            state.clusters,
             parseIdParam(params, 'SourceDBClusterIdentifier'),
             'DBClusterNotFoundFault',
             'DBCluster',
           )
-        : requireResource(world.retained, deleted, 'DBClusterAutomatedBackupNotFoundFault', 'backup');
-    assertNameFree(world.clusters, id, 'DBClusterAlreadyExistsFault');
-    assertRestorableTime(world, from, requireParam(params, 'RestoreToTime'), 'InvalidRestoreFault');
-    assertKeyEnabled(world, from.shape.KmsKeyId);
-    return createCluster(world, id, from.shape, params);
+        : requireResource(state.retained, deleted, 'DBClusterAutomatedBackupNotFoundFault', 'backup');
+    assertNameFree(state.clusters, id, 'DBClusterAlreadyExistsFault');
+    assertRestorableTime(state, from, requireParam(params, 'RestoreToTime'), 'InvalidRestoreFault');
+    assertKeyEnabled(state, from.shape.KmsKeyId);
+    return createCluster(state, id, from.shape, params);
   },
-  RestoreDBClusterFromSnapshot: (params, world) => {
+  RestoreDBClusterFromSnapshot: (params, state) => {
     const id = parseIdParam(params, 'DBClusterIdentifier');
     const source = parseIdParam(params, 'SnapshotIdentifier');
-    const from = requireResource(world.clusterSnapshots, source, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
-    assertNameFree(world.clusters, id, 'DBClusterAlreadyExistsFault');
-    assertSnapshotAvailable(world, from, 'InvalidDBClusterSnapshotStateFault');
-    assertKeyEnabled(world, from.shape.KmsKeyId);
-    return createCluster(world, id, { ...from.shape, Engine: requireParam(params, 'Engine') }, params);
+    const from = requireResource(state.clusterSnapshots, source, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
+    assertNameFree(state.clusters, id, 'DBClusterAlreadyExistsFault');
+    assertSnapshotAvailable(state, from, 'InvalidDBClusterSnapshotStateFault');
+    assertKeyEnabled(state, from.shape.KmsKeyId);
+    return createCluster(state, id, { ...from.shape, Engine: requireParam(params, 'Engine') }, params);
   },
-  CreateDBInstance: (params, world) => {
+  CreateDBInstance: (params, state) => {
     const id = parseIdParam(params, 'DBInstanceIdentifier');
-    assertNameFree(world.instances, id, 'DBInstanceAlreadyExists');
+    assertNameFree(state.instances, id, 'DBInstanceAlreadyExists');
     const cluster = 'DBClusterIdentifier' in params ? parseIdParam(params, 'DBClusterIdentifier') : undefined;
     if (cluster !== undefined) {
-      const one = requireResource(world.clusters, cluster, 'DBClusterNotFoundFault', 'DBCluster');
+      const one = requireResource(state.clusters, cluster, 'DBClusterNotFoundFault', 'DBCluster');
       const { shape } = one;
-      const { status } = getStatus(world, one);
+      const { status } = getStatus(state, one);
       if (status !== 'available') throw new Refusal('InvalidDBClusterStateFault', `The cluster is ${status}.`);
       if (params['DBInstanceClass'] === 'db.serverless' && shape.ServerlessV2ScalingConfiguration === undefined)
         throw new Refusal('InvalidDBClusterStateFault', 'Set the Serverless v2 scaling configuration first.');
@@ -157,11 +157,11 @@ export const databaseCalls: Handlers = {
       DBClusterIdentifier: cluster,
       ...parseInstanceParams(params),
     };
-    return { DBInstance: createInstance(world, id, shape) };
+    return { DBInstance: createInstance(state, id, shape) };
   },
-  ModifyDBInstance: (params, world) => {
+  ModifyDBInstance: (params, state) => {
     const { shape } = requireResource(
-      world.instances,
+      state.instances,
       parseIdParam(params, 'DBInstanceIdentifier'),
       'DBInstanceNotFound',
       'DBInstance',
@@ -173,9 +173,9 @@ export const databaseCalls: Handlers = {
     shape.MaxAllocatedStorage = limit;
     return { DBInstance: shape };
   },
-  DescribeDBSubnetGroups: (params, world) => {
+  DescribeDBSubnetGroups: (params, state) => {
     const name = getOptionalParam(params, 'DBSubnetGroupName');
-    const names = new Set([...world.instances.values()].flatMap(({ shape }) => shape.DBSubnetGroup?.DBSubnetGroupName));
+    const names = new Set([...state.instances.values()].flatMap(({ shape }) => shape.DBSubnetGroup?.DBSubnetGroupName));
     const known = [...names].filter((each) => each !== undefined && (name === undefined || name === each));
     if (name !== undefined && known.length === 0) {
       throw new Refusal('DBSubnetGroupNotFoundFault', `DBSubnetGroup ${name} not found.`, 404);
@@ -186,21 +186,21 @@ export const databaseCalls: Handlers = {
   },
 };
 
-export const buildClusterNames = (world: RdsState, id: string) => ({
+export const buildClusterNames = (state: RdsState, id: string) => ({
   DBClusterIdentifier: id,
-  DBClusterArn: buildArn(world, 'cluster', id),
-  Endpoint: `${id}.cluster-fake.${world.region}.rds.amazonaws.com`,
+  DBClusterArn: buildArn(state, 'cluster', id),
+  Endpoint: `${id}.cluster-fake.${state.region}.rds.amazonaws.com`,
 });
 
-export const buildInstanceNames = (world: RdsState, id: string) => ({
+export const buildInstanceNames = (state: RdsState, id: string) => ({
   DBInstanceIdentifier: id,
-  DBInstanceArn: buildArn(world, 'db', id),
-  Endpoint: { Address: `${id}.fake.${world.region}.rds.amazonaws.com`, Port: 5432 },
+  DBInstanceArn: buildArn(state, 'db', id),
+  Endpoint: { Address: `${id}.fake.${state.region}.rds.amazonaws.com`, Port: 5432 },
 });
 
-function createInstance(world: RdsState, id: string, fields: DBInstance): DBInstance {
-  const shape = { ...fields, ...buildInstanceNames(world, id) };
-  world.instances.set(id, { shape, madeAt: world.now().getTime(), course: becomeAvailableAfter(600) });
+function createInstance(state: RdsState, id: string, fields: DBInstance): DBInstance {
+  const shape = { ...fields, ...buildInstanceNames(state, id) };
+  state.instances.set(id, { shape, madeAt: state.now().getTime(), course: becomeAvailableAfter(600) });
   return { ...shape, DBInstanceStatus: 'creating' };
 }
 
@@ -209,7 +209,7 @@ type InheritedFields = Pick<
   'Engine' | 'EngineVersion' | 'AllocatedStorage' | 'KmsKeyId' | 'StorageEncrypted'
 >;
 
-function createCluster(world: RdsState, id: string, from: InheritedFields, params: Params) {
+function createCluster(state: RdsState, id: string, from: InheritedFields, params: Params) {
   const { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted } = from;
   const kept = { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted };
   const groups = {
@@ -225,26 +225,26 @@ function createCluster(world: RdsState, id: string, from: InheritedFields, param
       MaxCapacity: Number(range.MaxCapacity),
     },
   };
-  const names = buildClusterNames(world, id);
+  const names = buildClusterNames(state, id);
   const shape: DBCluster = { ...kept, ...groups, ...asked, ...scales, ...names, DBClusterMembers: [] };
-  world.clusters.set(id, { shape, madeAt: world.now().getTime(), course: becomeAvailableAfter(600) });
-  if (DBClusterInstanceClass !== undefined) addMultiAzInstances(world, { ...shape, DBClusterInstanceClass });
+  state.clusters.set(id, { shape, madeAt: state.now().getTime(), course: becomeAvailableAfter(600) });
+  if (DBClusterInstanceClass !== undefined) addMultiAzInstances(state, { ...shape, DBClusterInstanceClass });
   return { DBCluster: { ...shape, Status: 'creating' } };
 }
 
 /** The automated backups of a database, or of deleted ones with its name. */
 function listAutomatedBackups(
-  world: RdsState,
+  state: RdsState,
   living: ReadonlyMap<string, BackedUpDatabase>,
   id: string,
   code: string,
 ) {
   const own = living.get(id);
   const all =
-    own === undefined ? [...world.retained].filter(([, each]) => each.name === id) : [[undefined, own] as const];
+    own === undefined ? [...state.retained].filter(([, each]) => each.name === id) : [[undefined, own] as const];
   if (all.length === 0) throw new Refusal(code, `${id} has no automated backups.`, 404);
   return all.flatMap(([resource, each]) => {
-    const reach = getRestoreWindow(world, each);
+    const reach = getRestoreWindow(state, each);
     return reach === undefined ? [] : [{ resource, RestoreWindow: { EarliestTime: reach.from, LatestTime: reach.to } }];
   });
 }
@@ -256,26 +256,26 @@ interface BackedUpDatabase {
 }
 
 /** Undefined without automated backups. */
-function getRestoreWindow(world: RdsState, { madeAt, shape, deletedAt }: BackedUpDatabase) {
+function getRestoreWindow(state: RdsState, { madeAt, shape, deletedAt }: BackedUpDatabase) {
   const { BackupRetentionPeriod: days = 7 } = shape;
   if (days === 0) return undefined;
-  const now = world.now().getTime();
+  const now = state.now().getTime();
   return { from: new Date(Math.max(madeAt, now - days * 86_400_000)), to: new Date(deletedAt ?? now - 300_000) };
 }
 
-function assertRestorableTime(world: RdsState, from: BackedUpDatabase, time: string, disabled: string): void {
-  const reach = getRestoreWindow(world, from);
+function assertRestorableTime(state: RdsState, from: BackedUpDatabase, time: string, disabled: string): void {
+  const reach = getRestoreWindow(state, from);
   if (reach === undefined) throw new Refusal(disabled, 'Automated backups are off.');
   if (new Date(time) >= reach.from && new Date(time) < reach.to) return;
   throw new Refusal('InvalidParameterValue', `The time ${time} is not in the restore window.`);
 }
 
 /** A Multi-AZ cluster is a writer and two readers. */
-function addMultiAzInstances(world: RdsState, cluster: DBCluster): void {
+function addMultiAzInstances(state: RdsState, cluster: DBCluster): void {
   const { DBClusterIdentifier: id, DBClusterInstanceClass: DBInstanceClass, Engine } = cluster;
   for (const [index, name] of ['one', 'two', 'three'].map((each) => `${id}-instance-${each}`).entries()) {
     cluster.DBClusterMembers?.push({ DBInstanceIdentifier: name, IsClusterWriter: index === 0 });
-    createInstance(world, name, { Engine, DBInstanceClass, DBClusterIdentifier: id });
+    createInstance(state, name, { Engine, DBInstanceClass, DBClusterIdentifier: id });
   }
 }
 
@@ -312,7 +312,7 @@ function assertNameFree(taken: ReadonlyMap<string, unknown>, id: string, code: s
   if (taken.has(id)) throw new Refusal(code, `${id} already exists.`);
 }
 
-function assertSnapshotAvailable(world: RdsState, snapshot: Parameters<typeof getStatus>[1], code: string): void {
-  const { status } = getStatus(world, snapshot);
+function assertSnapshotAvailable(state: RdsState, snapshot: Parameters<typeof getStatus>[1], code: string): void {
+  const { status } = getStatus(state, snapshot);
   if (status !== 'available') throw new Refusal(code, `The snapshot is ${status}.`);
 }

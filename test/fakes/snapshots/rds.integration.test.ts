@@ -15,9 +15,9 @@ import {
 } from '@aws-sdk/client-rds';
 import { describe, expect, test } from '@jest/globals';
 import { createFakeRds } from './rds.ts';
-import { holdStatus, holdStatusThen } from './world.ts';
+import { holdStatus, holdStatusThen } from './state.ts';
 
-function world() {
+function state() {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const rds = createFakeRds({ now: () => new Date(time) });
   rds.addInstance('ledger');
@@ -36,7 +36,7 @@ const describeSnapshot = async (client: RDSClient, id: string) =>
   (await client.send(new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id }))).DBSnapshots?.[0];
 
 test('a snapshot is on its way, then available, with the tags it was made with; over HTTP and without', async () => {
-  const { rds, pass } = world();
+  const { rds, pass } = state();
   await using server = await rds.serve();
   for (const [client, id] of [
     [server.client, 'one'],
@@ -58,18 +58,18 @@ test('a snapshot is on its way, then available, with the tags it was made with; 
     ]);
     expect({ Status, made: SnapshotCreateTime?.getTime() }).toEqual({
       Status: 'available',
-      made: rds.world.now().getTime() - 120_000,
+      made: rds.state.now().getTime() - 120_000,
     });
   }
 });
 
 test('what the service refuses is refused, by the names that the SDK gives', async () => {
-  const { rds } = world();
+  const { rds } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addInstance('busy', {}, holdStatusThen(60, 'modifying', holdStatus('available')));
   rds.addInstance('member', { DBClusterIdentifier: 'c' });
   rds.addInstance('locked', { KmsKeyId: 'key-1' });
-  rds.world.disabledKeys.add('key-1');
+  rds.state.disabledKeys.add('key-1');
   await client.send(create('one'));
   await expect(client.send(create('one'))).rejects.toThrow(
     expect.objectContaining({ name: 'DBSnapshotAlreadyExistsFault' }),
@@ -82,7 +82,7 @@ test('what the service refuses is refused, by the names that the SDK gives', asy
     expect.objectContaining({ name: 'KMSKeyNotAccessibleFault' }),
   );
   await expect(client.send(create('two--hyphens'))).rejects.toThrow('not a valid identifier');
-  rds.world.quota = 1;
+  rds.state.quota = 1;
   await expect(client.send(create('two'))).rejects.toThrow(
     expect.objectContaining({ name: 'SnapshotQuotaExceededFault' }),
   );
@@ -92,7 +92,7 @@ test('what the service refuses is refused, by the names that the SDK gives', asy
 });
 
 test('a call can be refused or lose its answer; a lost answer has its effect, and the client asks again', async () => {
-  const { rds } = world();
+  const { rds } = state();
   rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && rds.log.length === 1 ? 'answer lost' : undefined));
   await expect(rds.client().send(create('one'))).rejects.toThrow('already exists');
   rds.onCall(() => ({ code: 'Throttling' }));
@@ -103,7 +103,7 @@ test('a call can be refused or lose its answer; a lost answer has its effect, an
 });
 
 test('copies count for the quota, and what is deleted is gone', async () => {
-  const { rds, pass } = world();
+  const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   await client.send(create('one'));
   pass(120);
@@ -120,7 +120,7 @@ test('copies count for the quota, and what is deleted is gone', async () => {
 });
 
 test('restores stand beside what they were taken of, and a cluster gets its members', async () => {
-  const { rds, pass } = world();
+  const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addCluster('aurora');
   await client.send(create('one'));
@@ -164,9 +164,9 @@ describe('between two accounts and Regions', () => {
   const SOURCE = 'arn:aws:rds:eu-central-1:111111111111:snapshot:one';
 
   async function setUpAccounts() {
-    const { rds: first, pass } = world();
-    const second = createFakeRds({ now: first.world.now, account: '222222222222', region: 'eu-west-1' });
-    second.world.elsewhere.push(first.world);
+    const { rds: first, pass } = state();
+    const second = createFakeRds({ now: first.state.now, account: '222222222222', region: 'eu-west-1' });
+    second.state.elsewhere.push(first.state);
     first.addInstance('ledger', { KmsKeyId: KEY });
     await first.client().send(create('one'));
     const share = (AttributeName = 'restore') =>
@@ -207,7 +207,7 @@ describe('between two accounts and Regions', () => {
     const ValuesToRemove = ['222222222222'];
     const ending = { DBSnapshotIdentifier: 'one', AttributeName: 'restore', ValuesToRemove };
     await first.client().send(new ModifyDBSnapshotAttributeCommand(ending));
-    expect([...(first.world.shared.get(SOURCE) ?? [])]).toEqual([]);
+    expect([...(first.state.shared.get(SOURCE) ?? [])]).toEqual([]);
     pass(120);
     expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'available' });
   });
@@ -217,10 +217,10 @@ describe('between two accounts and Regions', () => {
     pass(120);
     await share();
     await expect(copy(KEY)).rejects.toThrow(refused('KMSKeyNotAccessibleFault'));
-    first.world.closedKeys.add(KEY);
+    first.state.closedKeys.add(KEY);
     await expect(copy()).rejects.toThrow(refused('KMSKeyNotAccessibleFault'));
-    first.world.closedKeys.clear();
-    first.world.defaultKeys.add(KEY);
+    first.state.closedKeys.clear();
+    first.state.defaultKeys.add(KEY);
     await expect(share()).rejects.toThrow('default key');
   });
 

@@ -2,8 +2,8 @@ import { type DBCluster, type DBInstance, RDSClient, type RDSClientConfig } from
 import { copyCalls } from './copies.ts';
 import { buildClusterNames, buildInstanceNames, databaseCalls } from './databases.ts';
 import { snapshotCalls } from './snapshots.ts';
+import { becomeAvailableAfter, type Handlers, holdStatus, type Lifecycle, type RdsState } from './state.ts';
 import { type Answer, AnswerLost, createRequestHandler, type Params, Refusal, serveQueryProtocol } from './wire.ts';
-import { becomeAvailableAfter, type Handlers, holdStatus, type Lifecycle, type RdsState } from './world.ts';
 
 /** One call as it came, and how it ended. */
 export interface LoggedCall {
@@ -29,7 +29,7 @@ const CALLS: Handlers = { ...snapshotCalls, ...copyCalls, ...databaseCalls };
 
 /** Behaves as `rds.md` says. */
 export function createFakeRds({ now, account = '111111111111', region = 'eu-central-1', calls = {} }: FakeRdsProps) {
-  const world: RdsState = {
+  const state: RdsState = {
     now,
     account,
     region,
@@ -48,17 +48,17 @@ export function createFakeRds({ now, account = '111111111111', region = 'eu-cent
   };
   const handlers: Handlers = { ...CALLS, ...calls };
   const log: LoggedCall[] = [];
-  const state: { fault: (call: LoggedCall) => Fault | undefined } = { fault: () => undefined };
+  const hooks: { fault: (call: LoggedCall) => Fault | undefined } = { fault: () => undefined };
 
   const call = async (action: string, params: Params): Promise<Answer> => {
     const called: LoggedCall = { action, params, at: now() };
     log.push(called);
     try {
-      const fault = state.fault(called);
+      const fault = hooks.fault(called);
       if (fault !== undefined && fault !== 'answer lost') throw toRefusal(fault);
       const handler = handlers[action];
       if (handler === undefined) throw new Refusal('InvalidAction', `the fake has no call ${action}`);
-      const answer = handler(params, world);
+      const answer = handler(params, state);
       if (fault === 'answer lost') throw new AnswerLost(action);
       return answer;
     } catch (error) {
@@ -70,11 +70,11 @@ export function createFakeRds({ now, account = '111111111111', region = 'eu-cent
   const client = (more: RDSClientConfig): RDSClient =>
     new RDSClient({ region, credentials: { accessKeyId: 'key', secretAccessKey: 'secret' }, ...more });
   return {
-    world,
+    state,
     log,
     call,
     /** Sets the function that picks a fault for each call. Default: no faults. */
-    onCall: (fault: (call: LoggedCall) => Fault | undefined) => void (state.fault = fault),
+    onCall: (fault: (call: LoggedCall) => Fault | undefined) => void (hooks.fault = fault),
     /** The SDK's client, with no network between. */
     client: (more: RDSClientConfig = {}) => client({ requestHandler: createRequestHandler(call) as never, ...more }),
     /** Serves the fake over HTTP, and returns the server with an SDK client for it. */
@@ -83,12 +83,12 @@ export function createFakeRds({ now, account = '111111111111', region = 'eu-cent
       return Object.assign(server, { client: client({ endpoint: server.origin, ...more }) });
     },
     addInstance: (id: string, fields: DBInstance = {}, course: Lifecycle = holdStatus('available')) => {
-      const shape = { ...DEFAULTS, ...INSTANCE, ...buildInstanceNames(world, id), ...fields };
-      world.instances.set(id, { shape, madeAt: now().getTime(), course });
+      const shape = { ...DEFAULTS, ...INSTANCE, ...buildInstanceNames(state, id), ...fields };
+      state.instances.set(id, { shape, madeAt: now().getTime(), course });
     },
     addCluster: (id: string, fields: DBCluster = {}, course: Lifecycle = holdStatus('available')) => {
-      const shape = { ...DEFAULTS, ...CLUSTER, ...buildClusterNames(world, id), ...fields };
-      world.clusters.set(id, { shape, madeAt: now().getTime(), course });
+      const shape = { ...DEFAULTS, ...CLUSTER, ...buildClusterNames(state, id), ...fields };
+      state.clusters.set(id, { shape, madeAt: now().getTime(), course });
     },
   };
 }

@@ -1,5 +1,4 @@
 import type { DBClusterSnapshot, DBSnapshot } from '@aws-sdk/client-rds';
-import { type Params, Refusal } from './wire.ts';
 import {
   assertKeyEnabled,
   assertValidIdentifier,
@@ -16,101 +15,102 @@ import {
   requireParam,
   requireResource,
   type Snapshot,
-} from './world.ts';
+} from './state.ts';
+import { type Params, Refusal } from './wire.ts';
 
 const TAKABLE = ['available', 'storage-optimization'];
 
 /** The calls about snapshots, of instances and of clusters; what they do is in `rds.md`. */
 export const snapshotCalls: Handlers = {
-  CreateDBSnapshot: (params, world) => {
+  CreateDBSnapshot: (params, state) => {
     const id = parseIdParam(params, 'DBSnapshotIdentifier');
     const source = requireResource(
-      world.instances,
+      state.instances,
       parseIdParam(params, 'DBInstanceIdentifier'),
       'DBInstanceNotFound',
       'DBInstance',
     );
-    assertCanCreateSnapshot(world, world.snapshots, id, 'DBSnapshotAlreadyExists', 'SnapshotQuotaExceeded');
+    assertCanCreateSnapshot(state, state.snapshots, id, 'DBSnapshotAlreadyExists', 'SnapshotQuotaExceeded');
     if (source.shape.Engine?.startsWith('aurora') || source.shape.DBClusterIdentifier !== undefined) {
       throw new Refusal('InvalidParameterValue', 'Snapshots of members of a cluster are taken of the cluster.');
     }
-    assertSourceAvailable(world, source, 'InvalidDBInstanceState');
-    assertKeyEnabled(world, source.shape.KmsKeyId);
+    assertSourceAvailable(state, source, 'InvalidDBInstanceState');
+    assertKeyEnabled(state, source.shape.KmsKeyId);
     const snapshot: Snapshot = {
-      shape: buildInstanceSnapshot(world, id, source, params),
-      ...startLifecycle(world, id),
+      shape: buildInstanceSnapshot(state, id, source, params),
+      ...startLifecycle(state, id),
     };
-    world.snapshots.set(id, snapshot);
-    return { DBSnapshot: describeSnapshot(world, snapshot) };
+    state.snapshots.set(id, snapshot);
+    return { DBSnapshot: describeSnapshot(state, snapshot) };
   },
-  CreateDBClusterSnapshot: (params, world) => {
+  CreateDBClusterSnapshot: (params, state) => {
     const id = parseIdParam(params, 'DBClusterSnapshotIdentifier');
     const source = requireResource(
-      world.clusters,
+      state.clusters,
       parseIdParam(params, 'DBClusterIdentifier'),
       'DBClusterNotFoundFault',
       'DBCluster',
     );
-    const taken = world.clusterSnapshots;
-    assertCanCreateSnapshot(world, taken, id, 'DBClusterSnapshotAlreadyExistsFault', 'SnapshotQuotaExceeded');
-    assertSourceAvailable(world, source, 'InvalidDBClusterStateFault');
-    assertKeyEnabled(world, source.shape.KmsKeyId);
+    const taken = state.clusterSnapshots;
+    assertCanCreateSnapshot(state, taken, id, 'DBClusterSnapshotAlreadyExistsFault', 'SnapshotQuotaExceeded');
+    assertSourceAvailable(state, source, 'InvalidDBClusterStateFault');
+    assertKeyEnabled(state, source.shape.KmsKeyId);
     const snapshot: ClusterSnapshot = {
-      shape: buildClusterSnapshot(world, id, source, params),
-      ...startLifecycle(world, id),
+      shape: buildClusterSnapshot(state, id, source, params),
+      ...startLifecycle(state, id),
     };
     taken.set(id, snapshot);
-    return { DBClusterSnapshot: describeClusterSnapshot(world, snapshot) };
+    return { DBClusterSnapshot: describeClusterSnapshot(state, snapshot) };
   },
-  DescribeDBSnapshots: (params, world) => {
-    const all = 'DBSnapshotIdentifier' in params ? [getSnapshot(params, world)] : [...world.snapshots.values()];
+  DescribeDBSnapshots: (params, state) => {
+    const all = 'DBSnapshotIdentifier' in params ? [getSnapshot(params, state)] : [...state.snapshots.values()];
     const wanted = getOptionalId(params, 'DBInstanceIdentifier');
     const some = all.filter(({ shape }) => wanted === undefined || shape.DBInstanceIdentifier === wanted);
     const { some: records, ...more } = paginate(some, params);
-    return { DBSnapshots: records.map((each) => describeSnapshot(world, each)), ...more };
+    return { DBSnapshots: records.map((each) => describeSnapshot(state, each)), ...more };
   },
-  DescribeDBClusterSnapshots: (params, world) => {
+  DescribeDBClusterSnapshots: (params, state) => {
     const one = 'DBClusterSnapshotIdentifier' in params;
-    const all = one ? [getClusterSnapshot(params, world)] : [...world.clusterSnapshots.values()];
+    const all = one ? [getClusterSnapshot(params, state)] : [...state.clusterSnapshots.values()];
     const wanted = getOptionalId(params, 'DBClusterIdentifier');
     const some = all.filter(({ shape }) => wanted === undefined || shape.DBClusterIdentifier === wanted);
     const { some: records, ...more } = paginate(some, params);
-    return { DBClusterSnapshots: records.map((each) => describeClusterSnapshot(world, each)), ...more };
+    return { DBClusterSnapshots: records.map((each) => describeClusterSnapshot(state, each)), ...more };
   },
-  DeleteDBSnapshot: (params, world) => {
-    const snapshot = getSnapshot(params, world);
-    assertSnapshotSettled(world, snapshot, 'InvalidDBSnapshotState');
-    world.snapshots.delete(parseIdParam(params, 'DBSnapshotIdentifier'));
-    return { DBSnapshot: { ...describeSnapshot(world, snapshot), Status: 'deleted' } };
+  DeleteDBSnapshot: (params, state) => {
+    const snapshot = getSnapshot(params, state);
+    assertSnapshotSettled(state, snapshot, 'InvalidDBSnapshotState');
+    state.snapshots.delete(parseIdParam(params, 'DBSnapshotIdentifier'));
+    return { DBSnapshot: { ...describeSnapshot(state, snapshot), Status: 'deleted' } };
   },
-  DeleteDBClusterSnapshot: (params, world) => {
-    const snapshot = getClusterSnapshot(params, world);
-    assertSnapshotSettled(world, snapshot, 'InvalidDBClusterSnapshotStateFault');
-    world.clusterSnapshots.delete(parseIdParam(params, 'DBClusterSnapshotIdentifier'));
-    return { DBClusterSnapshot: { ...describeClusterSnapshot(world, snapshot), Status: 'deleted' } };
+  DeleteDBClusterSnapshot: (params, state) => {
+    const snapshot = getClusterSnapshot(params, state);
+    assertSnapshotSettled(state, snapshot, 'InvalidDBClusterSnapshotStateFault');
+    state.clusterSnapshots.delete(parseIdParam(params, 'DBClusterSnapshotIdentifier'));
+    return { DBClusterSnapshot: { ...describeClusterSnapshot(state, snapshot), Status: 'deleted' } };
   },
-  ListTagsForResource: (params, world) => {
+  ListTagsForResource: (params, state) => {
     const name = requireParam(params, 'ResourceName');
     const id = parseIdParam(params, 'ResourceName');
-    const one = name.includes(':cluster-snapshot:') ? world.clusterSnapshots.get(id) : world.snapshots.get(id);
+    const one = name.includes(':cluster-snapshot:') ? state.clusterSnapshots.get(id) : state.snapshots.get(id);
     if (one === undefined) throw new Refusal('DBSnapshotNotFound', `${name} not found.`, 404);
     return { TagList: one.shape.TagList ?? [] };
   },
-  DescribeAccountAttributes: (_, world) => {
-    const buildQuota = (name: string, used: number) => ({ AccountQuotaName: name, Used: used, Max: world.quota });
+  DescribeAccountAttributes: (_, state) => {
+    const buildQuota = (name: string, used: number) => ({ AccountQuotaName: name, Used: used, Max: state.quota });
     return {
       AccountQuotas: [
-        buildQuota('ManualSnapshots', world.snapshots.size),
-        buildQuota('ManualClusterSnapshots', world.clusterSnapshots.size),
+        buildQuota('ManualSnapshots', state.snapshots.size),
+        buildQuota('ManualClusterSnapshots', state.clusterSnapshots.size),
       ],
     };
   },
 };
 
-function buildInstanceSnapshot(world: RdsState, id: string, { shape: source }: Instance, params: Params): DBSnapshot {
+function buildInstanceSnapshot(state: RdsState, id: string, { shape: source }: Instance, params: Params): DBSnapshot {
   const { DBInstanceIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
-    ...buildSnapshotNames(world, id),
+    ...buildSnapshotNames(state, id),
     DBInstanceIdentifier,
     Engine,
     EngineVersion,
@@ -118,20 +118,20 @@ function buildInstanceSnapshot(world: RdsState, id: string, { shape: source }: I
     SnapshotType: 'manual',
     Encrypted: StorageEncrypted,
     KmsKeyId,
-    SnapshotCreateTime: world.now(),
+    SnapshotCreateTime: state.now(),
     TagList: parseTags(params),
   };
 }
 
 function buildClusterSnapshot(
-  world: RdsState,
+  state: RdsState,
   id: string,
   { shape: source }: Cluster,
   params: Params,
 ): DBClusterSnapshot {
   const { DBClusterIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
-    ...buildClusterSnapshotNames(world, id),
+    ...buildClusterSnapshotNames(state, id),
     DBClusterIdentifier,
     Engine,
     EngineVersion,
@@ -139,59 +139,59 @@ function buildClusterSnapshot(
     SnapshotType: 'manual',
     StorageEncrypted,
     KmsKeyId,
-    SnapshotCreateTime: world.now(),
+    SnapshotCreateTime: state.now(),
     TagList: parseTags(params),
   };
 }
 
-export const buildSnapshotNames = (world: RdsState, id: string) => ({
+export const buildSnapshotNames = (state: RdsState, id: string) => ({
   DBSnapshotIdentifier: id,
-  DBSnapshotArn: buildArn(world, 'snapshot', id),
+  DBSnapshotArn: buildArn(state, 'snapshot', id),
 });
-export const buildClusterSnapshotNames = (world: RdsState, id: string) => ({
+export const buildClusterSnapshotNames = (state: RdsState, id: string) => ({
   DBClusterSnapshotIdentifier: id,
-  DBClusterSnapshotArn: buildArn(world, 'cluster-snapshot', id),
+  DBClusterSnapshotArn: buildArn(state, 'cluster-snapshot', id),
 });
-export const startLifecycle = (world: RdsState, id: string) => ({
-  madeAt: world.now().getTime(),
-  course: world.course(id),
+export const startLifecycle = (state: RdsState, id: string) => ({
+  madeAt: state.now().getTime(),
+  course: state.course(id),
 });
 
-export const describeSnapshot = (world: RdsState, snapshot: Snapshot) => {
-  const { status, percent = 0 } = getStatus(world, snapshot);
+export const describeSnapshot = (state: RdsState, snapshot: Snapshot) => {
+  const { status, percent = 0 } = getStatus(state, snapshot);
   return { ...snapshot.shape, Status: status, PercentProgress: percent };
 };
-export const describeClusterSnapshot = (world: RdsState, snapshot: ClusterSnapshot) => {
-  const { status, percent = 0 } = getStatus(world, snapshot);
+export const describeClusterSnapshot = (state: RdsState, snapshot: ClusterSnapshot) => {
+  const { status, percent = 0 } = getStatus(state, snapshot);
   return { ...snapshot.shape, Status: status, PercentProgress: percent };
 };
 
 const getOptionalId = (params: Params, name: string) => (name in params ? parseIdParam(params, name) : undefined);
-export const getSnapshot = (params: Params, world: RdsState) =>
-  requireResource(world.snapshots, parseIdParam(params, 'DBSnapshotIdentifier'), 'DBSnapshotNotFound', 'DBSnapshot');
-export const getClusterSnapshot = (params: Params, world: RdsState) => {
+export const getSnapshot = (params: Params, state: RdsState) =>
+  requireResource(state.snapshots, parseIdParam(params, 'DBSnapshotIdentifier'), 'DBSnapshotNotFound', 'DBSnapshot');
+export const getClusterSnapshot = (params: Params, state: RdsState) => {
   const id = parseIdParam(params, 'DBClusterSnapshotIdentifier');
-  return requireResource(world.clusterSnapshots, id, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
+  return requireResource(state.clusterSnapshots, id, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
 };
 
 export function assertCanCreateSnapshot(
-  world: RdsState,
+  state: RdsState,
   taken: ReadonlyMap<string, unknown>,
   id: string,
   exists: string,
   full: string,
 ): void {
-  assertValidIdentifier(id, taken === world.clusterSnapshots ? 63 : 255);
+  assertValidIdentifier(id, taken === state.clusterSnapshots ? 63 : 255);
   if (taken.has(id)) throw new Refusal(exists, `Cannot create the snapshot because ${id} already exists.`);
-  if (taken.size >= world.quota) throw new Refusal(full, `The limit of ${world.quota} manual snapshots is reached.`);
+  if (taken.size >= state.quota) throw new Refusal(full, `The limit of ${state.quota} manual snapshots is reached.`);
 }
 
-function assertSourceAvailable(world: RdsState, source: Instance | Cluster, code: string): void {
-  const { status } = getStatus(world, source);
+function assertSourceAvailable(state: RdsState, source: Instance | Cluster, code: string): void {
+  const { status } = getStatus(state, source);
   if (!TAKABLE.includes(status)) throw new Refusal(code, `The source is not in the available state (${status}).`);
 }
 
-export function assertSnapshotSettled(world: RdsState, snapshot: Snapshot | ClusterSnapshot, code: string): void {
-  const { status } = getStatus(world, snapshot);
+export function assertSnapshotSettled(state: RdsState, snapshot: Snapshot | ClusterSnapshot, code: string): void {
+  const { status } = getStatus(state, snapshot);
   if (status === 'creating' || status === 'copying') throw new Refusal(code, `The snapshot is ${status}.`);
 }

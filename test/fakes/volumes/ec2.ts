@@ -30,7 +30,7 @@ export function createFakeEc2() {
   const snapshots = new Map<string, FakeSnapshot>();
   const log: string[] = [];
   let made = 0;
-  const world = {
+  const fixture = {
     volumes,
     snapshots,
     /** The actions that were called. */
@@ -48,7 +48,7 @@ export function createFakeEc2() {
     made += 1;
     const snapshotId = `snap-${String(made).padStart(8, '0')}`;
     const tags = Object.fromEntries(Tag.map(({ Key, Value }) => [Key, Value]));
-    snapshots.set(snapshotId, { volume, tags, course: [...world.course] });
+    snapshots.set(snapshotId, { volume, tags, course: [...fixture.course] });
     return { snapshotId, volumeId: volume, status: 'pending', state: 'pending' };
   };
   const calls: Readonly<Record<string, (params: Params) => object>> = {
@@ -58,7 +58,7 @@ export function createFakeEc2() {
     DescribeInstances: ({ InstanceId = [] }) => {
       const [instanceId = ''] = InstanceId as string[];
       const there = [...volumes].filter(([, { instance }]) => instance === instanceId);
-      const mapped = [[world.boot, { device: '/dev/xvda' }] as const, ...there].map(([volumeId, { device }]) => {
+      const mapped = [[fixture.boot, { device: '/dev/xvda' }] as const, ...there].map(([volumeId, { device }]) => {
         return { deviceName: device, ebs: { volumeId } };
       });
       const instance = { instanceId, rootDeviceName: '/dev/xvda', blockDeviceMapping: mapped };
@@ -74,7 +74,7 @@ export function createFakeEc2() {
         ExcludeDataVolumeId?: string[];
       };
       const there = [...volumes].filter(([id, { instance }]) => {
-        return instance === InstanceId && !ExcludeDataVolumeId.includes(id) && id !== world.boot;
+        return instance === InstanceId && !ExcludeDataVolumeId.includes(id) && id !== fixture.boot;
       });
       return { snapshotSet: there.map(([id]) => create(id, TagSpecification)) };
     },
@@ -97,7 +97,7 @@ export function createFakeEc2() {
     const action = Action as string;
     log.push(action);
     try {
-      const code = world.refuse(action, params);
+      const code = fixture.refuse(action, params);
       if (code !== undefined) throw new Refusal(code, `the fake says ${code}`, code === 'InternalError' ? 500 : 400);
       const call = calls[action];
       if (call === undefined) throw new Refusal('InvalidAction', `the fake has no ${action}`);
@@ -108,7 +108,7 @@ export function createFakeEc2() {
       return { status: error.status, text: `<Response><Errors><Error>${inner}</Error></Errors></Response>` };
     }
   };
-  return Object.assign(world, {
+  return Object.assign(fixture, {
     /** SDK client config that calls the fake without a network. */
     config: {
       credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },

@@ -33,7 +33,7 @@ describe('backUpNode', () => {
   test('runs the workflow on AWS for a deployed node, and returns its set', async () => {
     await using aws = await startAwsFixture();
     aws.fake.onStart = async (execution) => {
-      const steps = createExecutionSteps(aws.world, execution);
+      const steps = createExecutionSteps(aws.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);
       execution.enter('Seal the set');
       await steps.capture(claimSlot.fence);

@@ -9,7 +9,7 @@ import { createTestContext } from '../../support/context.ts';
 const now = new Date('2026-11-01T00:00:00Z');
 const set = { node: 'validator-1', seq: 7 };
 
-function world(vault: Vault = new MemoryVault()) {
+function fixture(vault: Vault = new MemoryVault()) {
   const warnings: ProgressEvent[] = [];
   const ctx = createTestContext({ cwd: '.', clock: { now: () => now }, events: warnings });
   const use = <T>(work: () => Promise<T>) => withSetProtectedFromRetention(ctx, vault, set, 'drill', work);
@@ -17,7 +17,7 @@ function world(vault: Vault = new MemoryVault()) {
 }
 
 test('a set is held while it is used, and let go afterwards, however that ends', async () => {
-  const { use, held } = world();
+  const { use, held } = fixture();
   expect(await use(held)).toEqual([set.seq]);
   expect(await held()).toEqual([]);
   await expect(use(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
@@ -27,7 +27,7 @@ test('a set is held while it is used, and let go afterwards, however that ends',
 test('where nothing can be written the work is done, and it is said', async () => {
   const vault = new MemoryVault();
   vault.putOnce = async () => Promise.reject(new VaultUnavailable('403', ''));
-  const { use, warnings } = world(vault);
+  const { use, warnings } = fixture(vault);
   expect(await use(async () => 'done')).toBe('done');
   expect(warnings).toEqual([{ type: 'warning', message: expect.stringContaining('validator-1/7') }]);
 });

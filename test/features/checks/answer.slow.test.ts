@@ -33,7 +33,7 @@ test('a deleted RDS snapshot leaves the backup before it, and then none', async 
   await site.backUpRds();
   site.shiftClock(5 * MINUTE_MS);
   await site.backUp('bank');
-  const { snapshots } = site.rds.world;
+  const { snapshots } = site.rds.state;
   expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/2' });
   snapshots.delete([...snapshots.keys()].at(-1) ?? '');
   const reason = expect.stringMatching(/^bank\/2: the snapshot .* is missing/);

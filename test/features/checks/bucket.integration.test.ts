@@ -28,10 +28,10 @@ async function found(text: string) {
   });
   return catchErrorAsFinding(() => check.run(context));
 }
-const told = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
+const listMessages = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
 
 test('a bucket of the account, with versions and locks, is well', async () => {
-  expect(await told(configOf(`account: '${OURS}'`))).toEqual([
+  expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
     `ok backups belongs to account ${OURS}`,
     'ok backups keeps versions of removed objects',
     'ok backups has Object Lock',
@@ -39,7 +39,7 @@ test('a bucket of the account, with versions and locks, is well', async () => {
 });
 
 test('a vault in a folder has no bucket to look at', async () => {
-  expect(await told(configOf('').replace(/s3: \{[^}]*\}/, 'folder: ./vault'))).toEqual([]);
+  expect(await listMessages(configOf('').replace(/s3: \{[^}]*\}/, 'folder: ./vault'))).toEqual([]);
 });
 
 test('a bucket of another account than the config names is told as that, and never written to', async () => {
@@ -52,7 +52,7 @@ test('a bucket of another account than the config names is told as that, and nev
 });
 
 test('where the config names no owner of the bucket, it is the account that the network is deployed to', async () => {
-  expect(await told(configOf('', deployed('222222222222')))).toEqual([
+  expect(await listMessages(configOf('', deployed('222222222222')))).toEqual([
     'fail backups exists, but does not belong to account 222222222222',
   ]);
 });
@@ -60,7 +60,7 @@ test('where the config names no owner of the bucket, it is the account that the 
 test('a bucket that may not be looked at at all is no bucket of somebody else', async () => {
   s3.plan('HeadBucket', { status: 403, code: 'AccessDenied' }, 2);
   s3.plan('GetBucketVersioning', { status: 403, code: 'AccessDenied' });
-  expect(await told(configOf(`account: '${OURS}'`))).toEqual([
+  expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
     expect.stringMatching(/^fail VaultUnavailable: .*AccessDenied/),
   ]);
 });
@@ -74,12 +74,12 @@ test.each(['Suspended', undefined] as const)('versions that are %s fail where it
     { level: 'fail', text: expect.stringContaining('has no Object Lock') },
   ]);
   expect(findings[1]?.remedy).toContain('put-bucket-versioning --bucket backups');
-  expect(await told(configOf(''))).toContain('warn backups keeps no versions: removed objects are lost');
+  expect(await listMessages(configOf(''))).toContain('warn backups keeps no versions: removed objects are lost');
 });
 
 test('a server that knows no versions has none', async () => {
   s3.plan('GetBucketVersioning', { status: 501, code: 'NotImplemented' }, 5);
-  expect(await told(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
+  expect(await listMessages(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
 });
 
 test('a lack of Object Lock fails where the deployed steps lock what they write, and nowhere else', async () => {
@@ -88,5 +88,5 @@ test('a lack of Object Lock fails where the deployed steps lock what they write,
   expect(findings.filter(({ level }) => level !== 'ok')).toMatchObject([
     { level: 'fail', text: expect.stringContaining('has no Object Lock'), remedy: expect.stringContaining('Vault') },
   ]);
-  expect(await told(configOf(''))).toEqual(['ok backups keeps versions of removed objects']);
+  expect(await listMessages(configOf(''))).toEqual(['ok backups keeps versions of removed objects']);
 });

@@ -4,7 +4,7 @@ import { parseConfig } from '../../../src/config/parse.ts';
 import { createRdsSnapshotReadinessCheck } from '../../../src/features/checks/aws/rds.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 
 const text = `
 network: acme
@@ -39,7 +39,7 @@ async function found(more = '', hasDefaultKey = true) {
     asked.push(region);
     return ({ kind, id }, copied) => requireUsableSource(kind, id, { rds: client, ...(copied && { isDefaultKey }) });
   });
-  return (await check.run(context)).map(({ level, text: told }) => `${level} ${told}`);
+  return (await check.run(context)).map(({ level, text: reported }) => `${level} ${reported}`);
 }
 
 test('sources that are well are told with engine and state', async () => {
@@ -52,7 +52,7 @@ test('sources that are well are told with engine and state', async () => {
 
 test('a replica, a wrong kind, a bad state and what is missing each fail, and the others are looked at all the same', async () => {
   rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
-  rds.world.clusters.delete('mediator-1');
+  rds.state.clusters.delete('mediator-1');
   rds.addInstance('sequencer-1', {}, holdStatus('inaccessible-encryption-credentials'));
   const findings = await found();
   expect(findings).toEqual([

@@ -30,7 +30,7 @@ async function found(natures: Readonly<Record<string, RdsReplicationInfo>>): Pro
     if (nature === undefined) throw new SourceUnusable(`no ${id}`, 'Correct it.');
     return nature;
   });
-  return (await check.run(context)).map(({ level, text: told }) => `${level} ${told}`);
+  return (await check.run(context)).map(({ level, text: reported }) => `${level} ${reported}`);
 }
 
 const instance = (multiAz: boolean, engine = 'postgres') => ({ engine, multiAz, replicas: [] });

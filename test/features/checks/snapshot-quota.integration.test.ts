@@ -44,7 +44,7 @@ test('nothing is asked without a database in RDS', async () => {
 test('a quota of zero fails the first run', async () => {
   const context = { config: config('{ rds: ledger-1 }') } as unknown as CheckContext;
   const rds = createFakeRds({ now: () => new Date(0) });
-  rds.world.quota = 0;
+  rds.state.quota = 0;
   const check = createSnapshotQuotaCheck(() => fetchSnapshotQuotas(rds.client({ maxAttempts: 1 })));
   expect(await check.run(context)).toMatchObject([
     { level: 'fail', text: expect.stringMatching(/^from day 1 on every run fails: .* the quota is 0$/) },

@@ -33,8 +33,8 @@ async function backUp(hour: number, { eventHours = [hour], runHours = 0 } = {}) 
     components: [{ component: ComponentName.parse('participant'), role: 'participant' }],
     schedule: config.nodes.map((each) => getConfiguredSchedule(config, each))[0],
   });
-  const world = { vault: folder.openVault(), keys: folder.keys, protocol: getProtocol('canton') };
-  const steps = createToySteps({ ...world, now: () => atHour(hour + runHours) }, run, { participant });
+  const fixture = { vault: folder.openVault(), keys: folder.keys, protocol: getProtocol('canton') };
+  const steps = createToySteps({ ...fixture, now: () => atHour(hour + runHours) }, run, { participant });
   const { captures } = steps.ports;
   const startedAt = Instant.parse(atHour(hour).toISOString());
   steps.ports.captures = {
@@ -105,8 +105,8 @@ describe('without a config', () => {
   test('a chain is overdue by its schedule record', async () => {
     const ctx = await folder.load([CHAIN_NODE_CONFIG], { hours: 0 });
     const vault = folder.openVault();
-    const world = { vault, keys: folder.keys, network: ctx.config.network, now: () => SEALED_AT };
-    await (await createHistoryRunner(world, 4)).run('first');
+    const fixture = { vault, keys: folder.keys, network: ctx.config.network, now: () => SEALED_AT };
+    await (await createHistoryRunner(fixture, 4)).run('first');
     expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ needsAttention: false });
     await tryRecordSchedules(ctx, ['consortium'], { vault, clock: ctx.clock, warn: () => {} });
     expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });

@@ -3,7 +3,7 @@ import type { Result } from '../../../src/core/evidence/record.ts';
 import { Fence, NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
-import { recordResults } from '../../../src/vault/evidence/records.ts';
+import { recordResults } from '../../../src/vault/evidence.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';

@@ -24,7 +24,7 @@ test('a key that cannot be read from here blocks the revocation, at the beginnin
 
   const begun = await backUpAndCheckNewKey(ctx, {
     key,
-    runBackup: async ({ slot, reason }) => void (await runToyBackup(deployment.world, slot, { reason })),
+    runBackup: async ({ slot, reason }) => void (await runToyBackup(deployment.fixture, slot, { reason })),
   });
 
   expect(begun).toMatchObject({ key, check: { set: { value: { seq: 1, reason: 'pre-revoke' } } } });

@@ -9,7 +9,7 @@ import {
 } from '../../../src/features/members/local-delivery.ts';
 import type { OpenRegistry } from '../../../src/features/members/registry.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 let home: string;
 beforeEach(async () => {

@@ -47,7 +47,7 @@ describe('a plan for RDS', () => {
     });
     await expect(apply(ctx, {})).rejects.toMatchObject({ name: 'FenceMissing' });
     await expect(apply(ctx, { undo: true, dryRun: true })).rejects.toThrow('nothing to undo');
-    expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
+    expect([...network.rds.state.instances.keys()]).toEqual(['ledger']);
 
     const fenced = { by: 'on-call', because: 'the host is gone' };
     expect(await apply(ctx, { fenced })).toMatchObject({
@@ -93,7 +93,7 @@ describe('a plan for RDS', () => {
       const refused = { exit: 2, stderr: expect.stringContaining(`${option} `) };
       expect(await network.cli(...command, option, '7')).toMatchObject(refused);
     }
-    expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
+    expect([...network.rds.state.instances.keys()]).toEqual(['ledger']);
     const harmless = ['--node', 'bank', '--set', '1', '--binary', 'geth', '--dry-run'];
     const warned = { exit: 0, stderr: expect.stringContaining('--binary has no effect') };
     expect(await network.cli(...command, ...harmless)).toMatchObject(warned);
@@ -113,7 +113,7 @@ describe('a plan for RDS', () => {
     await expect(apply(ctx, { fenced: {} })).rejects.toMatchObject({ name: 'ApprovalMissing' });
     expect(await apply(ctx, { dryRun: true })).toMatchObject({ status: 'previewed' });
     expect(events).toEqual([{ type: 'warning', message: expect.stringContaining('needs 2 people') }]);
-    expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
+    expect([...network.rds.state.instances.keys()]).toEqual(['ledger']);
   });
 });
 

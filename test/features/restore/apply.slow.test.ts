@@ -24,18 +24,18 @@ import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
-import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
+import { type RestoreFixture, startRestoreFixture } from '../../support/restore/fixture.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 describeWithPostgres('restore apply', () => {
-  let world: RestoreFixture;
+  let fixture: RestoreFixture;
   beforeAll(async () => {
-    world = await startRestoreFixture();
+    fixture = await startRestoreFixture();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   const rowsIn = async (database: string): Promise<number> => {
-    const client = await connectPostgres(world.network.server.url(database));
+    const client = await connectPostgres(fixture.network.server.url(database));
     const { rows } = await client.query<{ n: string }>(
       `SELECT count(*) AS n FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema')`,
     );
@@ -43,7 +43,7 @@ describeWithPostgres('restore apply', () => {
     return Number(rows[0]?.n);
   };
   const commentOf = async (database: string): Promise<string | null> => {
-    const client = await connectPostgres(world.network.server.url('postgres'));
+    const client = await connectPostgres(fixture.network.server.url('postgres'));
     const { rows } = await client.query<{ c: string | null }>(
       `SELECT shobj_description(oid, 'pg_database') AS c FROM pg_database WHERE datname = $1`,
       [database],
@@ -54,7 +54,7 @@ describeWithPostgres('restore apply', () => {
   const steps = (into: RestoreStep[]) => (step: RestoreStep) => void into.push(step);
 
   test('restores beside, checks, and then changes the names; the old ones stay', async () => {
-    const { plan, options } = await world.target('plain');
+    const { plan, options } = await fixture.target('plain');
     const seen: RestoreStep[] = [];
     expect(await restoreAndSwapDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
       {
@@ -78,7 +78,7 @@ describeWithPostgres('restore apply', () => {
       'in-place',
       'in-place',
     ]);
-    expect(await world.databases('plain')).toEqual([
+    expect(await fixture.databases('plain')).toEqual([
       'plain_app',
       'plain_app_before_validator-1-1',
       'plain_participant',
@@ -94,8 +94,8 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('the use cases preview, apply and undo a plan, and remove what it has left', async () => {
-    const { plan, options } = await world.target('direct');
-    const { folder: cwd, network, keys } = world;
+    const { plan, options } = await fixture.target('direct');
+    const { folder: cwd, network, keys } = fixture;
     await writeFile(join(cwd, 'ledgerhold.yaml'), renderDemoConfig(network, (await generateAgeIdentity()).recipient));
     await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
     const env = {
@@ -133,19 +133,19 @@ describeWithPostgres('restore apply', () => {
     const removed = await dropNamedLeftoverDatabases(ctx, { databases });
     assertMatchesSchema(RemoveJson, removed);
     expect(removed.databases.map(({ database }) => database).toSorted()).toEqual(databases);
-    expect(await world.databases('direct')).toEqual(['direct_app', 'direct_participant']);
+    expect(await fixture.databases('direct')).toEqual(['direct_app', 'direct_participant']);
     expect(events.filter(({ message }) => message.includes('no record'))).toEqual([]);
   });
 
   const sql = async (database: string, ...commands: string[]) => {
-    const client = await connectPostgres(world.network.server.url(database));
+    const client = await connectPostgres(fixture.network.server.url(database));
     for (const command of commands) await client.query(command);
     await client.end();
   };
   const again = (plan: RestorePlan): RestorePlan => ({ ...plan, id: `${plan.id} again` });
 
   test('a new plan restores anew what an earlier one restored, and each can be taken back', async () => {
-    const { plan, options } = await world.target('twice');
+    const { plan, options } = await fixture.target('twice');
     await sql('postgres', `COMMENT ON DATABASE twice_app IS 'ours since 2020'`);
     await restoreAndSwapDatabases(plan, options);
     expect(await commentOf('twice_app')).toBe('ours since 2020');
@@ -167,7 +167,7 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('a pair is restored of which one was restored alone before, and has gone on', async () => {
-    const { plan, options } = await world.target('half');
+    const { plan, options } = await fixture.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
     await restoreAndSwapDatabases({ ...again(plan), components: alone }, options);
     await sql('half_app', 'UPDATE validator.store_last_ingested_offsets SET last_ingested_offset = NULL');
@@ -176,23 +176,23 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('what a plan has left half done is made anew by the next one', async () => {
-    const { plan, options } = await world.target('parts');
+    const { plan, options } = await fixture.target('parts');
     const end = new AbortController();
     // The app's is restored by then, and neither is in place.
     const onStep = (step: RestoreStep) => {
       if (step.kind === 'restoring' && step.component === 'participant') end.abort(new Error('enough'));
     };
     await expect(restoreAndSwapDatabases(plan, { ...options, onStep, signal: end.signal })).rejects.toThrow('enough');
-    expect(await world.databases('parts')).toContain('parts_app_validator-1-1');
+    expect(await fixture.databases('parts')).toContain('parts_app_validator-1-1');
     expect(await restoreAndSwapDatabases(again(plan), options)).toHaveLength(2);
-    expect(await world.databases('parts')).toHaveLength(4);
+    expect(await fixture.databases('parts')).toHaveLength(4);
   });
 
   /** Both databases of a new target, the property of a role that is no superuser. */
   const ownedBy = async (role: string, target: string) => {
-    const admin = await connectPostgres(world.network.server.url('postgres'));
-    await admin.query(`CREATE ROLE ${role} LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
-    const made = await world.target(target);
+    const admin = await connectPostgres(fixture.network.server.url('postgres'));
+    await admin.query(`CREATE ROLE ${role} LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
+    const made = await fixture.target(target);
     for (const database of ['app', 'participant'])
       await admin.query(`ALTER DATABASE ${target}_${database} OWNER TO ${role}`);
     return { ...made, admin };
@@ -207,7 +207,7 @@ describeWithPostgres('restore apply', () => {
       [1, false],
       [2, true],
     ] as const) {
-      const { plan, options } = await world.target(`jobs_${jobs}`);
+      const { plan, options } = await fixture.target(`jobs_${jobs}`);
       const seen: RestoreStep[] = [];
       await restoreAndSwapDatabases(plan, { ...options, jobs, onStep: steps(seen) });
       const components = seen.filter(({ kind }) => kind === 'restoring').map(({ component }) => component);
@@ -216,8 +216,8 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('a server with few connections gets fewer jobs; with too few, the same plan goes on later', async () => {
-    const { plan, options } = await world.target('few');
-    const { server } = world.network;
+    const { plan, options } = await fixture.target('few');
+    const { server } = fixture.network;
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE few LOGIN CREATEDB CONNECTION LIMIT 2 PASSWORD '${server.password}'`);
     for (const name of ['few_app', 'few_participant']) await admin.query(`ALTER DATABASE ${name} OWNER TO few`);
@@ -240,13 +240,13 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('ends the statement that a killed attempt has left in its staging database', async () => {
-    const { plan, options } = await world.target('orphan');
+    const { plan, options } = await fixture.target('orphan');
     const abort = new AbortController();
     const onStep = () => abort.abort(new Error('enough'));
     await expect(restoreAndSwapDatabases(plan, { ...options, jobs: 1, signal: abort.signal, onStep })).rejects.toThrow(
       'enough',
     );
-    const staging = world.network.server.url('orphan_app_validator-1-1');
+    const staging = fixture.network.server.url('orphan_app_validator-1-1');
     const orphan = await connectPostgres(`${staging}?application_name=ledgerhold`);
     orphan.on('error', () => undefined);
     const ended = orphan.query('SELECT pg_sleep(600)').catch((error: unknown) => error);
@@ -268,7 +268,7 @@ describeWithPostgres('restore apply', () => {
       'GRANT CONNECT ON DATABASE owned_app TO auditor WITH GRANT OPTION',
     ])
       await admin.query(command);
-    const told = async (database: string) => {
+    const readProperties = async (database: string) => {
       const { rows } = await admin.query(
         `SELECT pg_get_userbyid(datdba) AS owner, datconnlimit, array(SELECT aclexplode(datacl)::text ORDER BY 1) AS acl,
            array(SELECT setrole::regrole || array_to_string(setconfig, ';') FROM pg_db_role_setting
@@ -278,12 +278,12 @@ describeWithPostgres('restore apply', () => {
       );
       return rows[0];
     };
-    const before = await told('owned_app');
+    const before = await readProperties('owned_app');
     expect((await restoreAndSwapDatabases(plan, options)).map(({ lost }) => lost)).toEqual([[], []]);
-    expect(await told('owned_app')).toEqual(before);
+    expect(await readProperties('owned_app')).toEqual(before);
     expect(before).toMatchObject({ owner: 'app', datconnlimit: 17 });
     await admin.end();
-    const app = await connectPostgres(world.network.server.url('owned_participant', 'app'));
+    const app = await connectPostgres(fixture.network.server.url('owned_participant', 'app'));
     expect((await app.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 1')).rowCount).toBe(1);
     const { rows } = await app.query(`SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'participant'`);
     expect(rows).toEqual([{ tableowner: 'app' }]);
@@ -305,25 +305,25 @@ describeWithPostgres('restore apply', () => {
 
   test('a user who may not act as the owner is refused before anything is restored', async () => {
     const { plan, options, admin } = await ownedBy('landlord', 'rented');
-    await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
+    await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
     await expect(restoreAndSwapDatabases(plan, as('tenant', options))).rejects.toMatchObject({
       name: 'NotTheOwner',
       kind: 'refused',
       message: 'database rented_app belongs to landlord, and tenant may not act as landlord',
     });
-    expect(await world.databases('rented')).toEqual(['rented_app', 'rented_participant']);
+    expect(await fixture.databases('rented')).toEqual(['rented_app', 'rented_participant']);
     await admin.query('GRANT landlord TO tenant');
     await admin.end();
     expect(await restoreAndSwapDatabases(plan, as('tenant', options))).toHaveLength(2);
-    const landlord = await connectPostgres(world.network.server.url('rented_participant', 'landlord'));
+    const landlord = await connectPostgres(fixture.network.server.url('rented_participant', 'landlord'));
     expect((await landlord.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end')).rowCount).toBe(1);
     await landlord.end();
   });
 
   test('a server that does not let the user into the new databases is found out before anything is restored', async () => {
-    const { plan, options } = await world.target('listed');
-    const admin = await connectPostgres(world.network.server.url('postgres'));
-    const file = join(world.network.server.socketDir, 'data/pg_hba.conf');
+    const { plan, options } = await fixture.target('listed');
+    const admin = await connectPostgres(fixture.network.server.url('postgres'));
+    const file = join(fixture.network.server.socketDir, 'data/pg_hba.conf');
     const rules = await readFile(file, 'utf8');
     const ruled = async (text: string) => {
       await writeFile(file, text);
@@ -335,7 +335,7 @@ describeWithPostgres('restore apply', () => {
     expect(await ruled(`host "listed_app_validator-1-1" all all reject\n${rules}`)).toBe(before + 1);
     // The server reads its rules some time after it was told to.
     const isRefused = async () =>
-      connectPostgres(world.network.server.url('listed_app_validator-1-1')).then(
+      connectPostgres(fixture.network.server.url('listed_app_validator-1-1')).then(
         () => undefined,
         ({ message }: Error) => message.includes('pg_hba.conf rejects') || undefined,
       );
@@ -346,14 +346,14 @@ describeWithPostgres('restore apply', () => {
     };
     await expect(previewDatabaseRestores(plan, options)).rejects.toMatchObject(refusal);
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject(refusal);
-    expect(await world.databases('listed')).toEqual(['listed_app', 'listed_participant']);
+    expect(await fixture.databases('listed')).toEqual(['listed_app', 'listed_participant']);
     await ruled(rules);
     await admin.end();
     expect(await previewDatabaseRestores(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
   });
 
   test('a plan that has lain about for too long is refused, unless it says that this was accepted', async () => {
-    const { plan, options } = await world.target('stale');
+    const { plan, options } = await fixture.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
     await expect(restoreAndSwapDatabases(plan, late)).rejects.toMatchObject({
       name: 'NoSafeSet',
@@ -361,15 +361,15 @@ describeWithPostgres('restore apply', () => {
       message: expect.stringContaining('it is 31.0 days old; the limit is 30'),
     });
     await expect(previewDatabaseRestores(plan, late)).rejects.toMatchObject({ name: 'NoSafeSet' });
-    expect(await world.databases('stale')).toEqual(['stale_app', 'stale_participant']);
+    expect(await fixture.databases('stale')).toEqual(['stale_app', 'stale_participant']);
     const accepted = [{ hazard: 'old' as const, why: 'a person said so' }];
     expect(await restoreAndSwapDatabases({ ...plan, accepted }, late)).toHaveLength(2);
   });
 
   test('run again finds everything done, even with the node running on it', async () => {
-    const { plan, options } = await world.target('again');
+    const { plan, options } = await fixture.target('again');
     const first = await restoreAndSwapDatabases(plan, options);
-    const client = await connectPostgres(world.network.server.url('again_participant'));
+    const client = await connectPostgres(fixture.network.server.url('again_participant'));
     await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
     const { at } = parseRestoreMark(await commentOf('again_app_before_validator-1-1')) ?? {};
     const second = await restoreAndSwapDatabases(plan, options);
@@ -379,24 +379,24 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('makes the databases where there are none', async () => {
-    const { plan, options } = await world.target('fresh');
-    const admin = await connectPostgres(world.network.server.url('postgres'));
+    const { plan, options } = await fixture.target('fresh');
+    const admin = await connectPostgres(fixture.network.server.url('postgres'));
     for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
     await admin.end();
     expect((await restoreAndSwapDatabases(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
-    expect(await world.databases('fresh')).toEqual(['fresh_app', 'fresh_participant']);
+    expect(await fixture.databases('fresh')).toEqual(['fresh_app', 'fresh_participant']);
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual([
       'set-aside',
       'set-aside',
     ]);
-    expect(await world.databases('fresh')).toEqual(['fresh_app_validator-1-1', 'fresh_participant_validator-1-1']);
+    expect(await fixture.databases('fresh')).toEqual(['fresh_app_validator-1-1', 'fresh_participant_validator-1-1']);
   });
 
   test('goes back: old names return, and what was in place is kept', async () => {
-    const { plan, options } = await world.target('back');
+    const { plan, options } = await fixture.target('back');
     await restoreAndSwapDatabases(plan, options);
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
-    expect(await world.databases('back')).toEqual([
+    expect(await fixture.databases('back')).toEqual([
       'back_app',
       'back_app_validator-1-1',
       'back_participant',
@@ -404,25 +404,25 @@ describeWithPostgres('restore apply', () => {
     ]);
     expect(await rowsIn('back_app')).toBe(0);
     expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
-    expect(await world.databases('back')).toContain('back_app_validator-1-1');
+    expect(await fixture.databases('back')).toContain('back_app_validator-1-1');
   });
 
   test('is undone as a whole or not at all', async () => {
-    const { plan, options } = await world.target('whole');
+    const { plan, options } = await fixture.target('whole');
     await restoreAndSwapDatabases(plan, options);
     const app = {
       ...again(plan),
       components: plan.components.filter(({ component }) => component === 'validator-app'),
     };
     await restoreAndSwapDatabases(app, options);
-    const there = await world.databases('whole');
+    const there = await fixture.databases('whole');
     const partial = {
       name: 'PartialUndo',
       kind: 'refused',
       message: 'participant alone would go back, and whole_app would stay: the node would fork',
     };
     await expect(undoDatabaseRestores(plan, options)).rejects.toMatchObject(partial);
-    expect(await world.databases('whole')).toEqual(there);
+    expect(await fixture.databases('whole')).toEqual(there);
     await undoDatabaseRestores(app, options);
     // Another plan has the same id if it continued this one.
     await expect(undoDatabaseRestores({ ...plan, components: app.components }, options)).rejects.toMatchObject({
@@ -446,7 +446,7 @@ describeWithPostgres('restore apply', () => {
 
   test('an interrupted undo goes on, also where each database has its own user', async () => {
     const { plan, options, admin } = await ownedBy('tenant_a', 'users');
-    await admin.query(`CREATE ROLE tenant_b LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
+    await admin.query(`CREATE ROLE tenant_b LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
     await admin.query('ALTER DATABASE users_participant OWNER TO tenant_b');
     const source = (component: string) =>
       as(component === 'participant' ? 'tenant_b' : 'tenant_a', options).source(component);
@@ -462,7 +462,7 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('replaces no database of another participant, and none of another component', async () => {
-    const { plan, options } = await world.target('others');
+    const { plan, options } = await fixture.target('others');
     await restoreAndSwapDatabases(plan, options);
     await sql('others_participant', `UPDATE participant.common_node_id SET identifier = 'bigbank'`);
     await sql(
@@ -497,7 +497,7 @@ describeWithPostgres('restore apply', () => {
       message: `database ${name} was not removed: it has the subscription feed of postgres`,
     });
     expect((await remove(name, options)).removed).toHaveLength(1);
-    expect(await world.databases(name)).toEqual([]);
+    expect(await fixture.databases(name)).toEqual([]);
   });
 
   /** Everything that must be refused, and the name it is refused by. */
@@ -525,7 +525,7 @@ describeWithPostgres('restore apply', () => {
     [
       'a config that means another database by now',
       'PlanOutdated',
-      async (plan, options) => [plan, { ...options, source: () => ({ url: world.network.server.url('elsewhere') }) }],
+      async (plan, options) => [plan, { ...options, source: () => ({ url: fixture.network.server.url('elsewhere') }) }],
     ],
     ['no identity', 'IdentityNeeded', async (plan, { decrypt: _, ...rest }) => [plan, rest]],
     [
@@ -537,13 +537,13 @@ describeWithPostgres('restore apply', () => {
       ],
     ],
   ])('refuses %s', async (_, name, change) => {
-    const { plan, options } = await world.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
+    const { plan, options } = await fixture.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
     await expect(restoreAndSwapDatabases(...(await change(plan, options)))).rejects.toMatchObject({ name });
   });
 
   test('refuses databases that somebody uses, before anything is restored', async () => {
-    const { plan, options } = await world.target('used');
-    const client = await connectPostgres(`${world.network.server.url('used_participant')}?application_name=canton`);
+    const { plan, options } = await fixture.target('used');
+    const client = await connectPostgres(`${fixture.network.server.url('used_participant')}?application_name=canton`);
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
       name: 'TargetInUse',
       kind: 'refused',
@@ -552,23 +552,23 @@ describeWithPostgres('restore apply', () => {
       ),
     });
     await client.end();
-    expect(await world.databases('used')).toEqual(['used_app', 'used_participant']);
+    expect(await fixture.databases('used')).toEqual(['used_app', 'used_participant']);
   });
 
   test('changes no name if somebody connects meanwhile', async () => {
-    const { plan, options } = await world.target('late');
+    const { plan, options } = await fixture.target('late');
     let client: ReturnType<typeof connectPostgres> | undefined;
     const onStep = ({ kind }: RestoreStep) => {
-      if (kind === 'restoring') client ??= connectPostgres(world.network.server.url('late_app'));
+      if (kind === 'restoring') client ??= connectPostgres(fixture.network.server.url('late_app'));
     };
     await expect(restoreAndSwapDatabases(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
     await (await client)?.end();
-    expect(await world.databases('late_app')).toEqual(['late_app', 'late_app_validator-1-1']);
+    expect(await fixture.databases('late_app')).toEqual(['late_app', 'late_app_validator-1-1']);
     expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
   });
 
   test('a program that wrote meanwhile is found out, also if it has left, and then nothing is put in place', async () => {
-    const { plan, options } = await world.target('crept');
+    const { plan, options } = await fixture.target('crept');
     await sql('crept_app', 'CREATE TABLE orders (id int)');
     let writing: Promise<void> | undefined;
     const onStep = ({ kind }: RestoreStep) => {
@@ -582,7 +582,7 @@ describeWithPostgres('restore apply', () => {
       ),
     });
     await writing;
-    expect(await world.databases('crept_app')).toEqual(['crept_app', 'crept_app_validator-1-1']);
+    expect(await fixture.databases('crept_app')).toEqual(['crept_app', 'crept_app_validator-1-1']);
     // The node is stopped now, and what was restored is still there.
     const steps: RestoreStep[] = [];
     await restoreAndSwapDatabases(plan, { ...options, onStep: (step) => void steps.push(step) });
@@ -590,29 +590,29 @@ describeWithPostgres('restore apply', () => {
   });
 
   test('never touches a database that is not its own', async () => {
-    const { plan, options } = await world.target('foreign');
-    const admin = await connectPostgres(world.network.server.url('postgres'));
+    const { plan, options } = await fixture.target('foreign');
+    const admin = await connectPostgres(fixture.network.server.url('postgres'));
     await admin.query('CREATE DATABASE "foreign_app_validator-1-1"');
-    const theirs = await connectPostgres(world.network.server.url('foreign_app_validator-1-1'));
+    const theirs = await connectPostgres(fixture.network.server.url('foreign_app_validator-1-1'));
     await theirs.query('CREATE TABLE theirs (id int)');
     await theirs.end();
     // What an attempt leaves that was killed between making it and marking it.
     await admin.query('CREATE DATABASE "foreign_participant_validator-1-1"');
     expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
     expect(await rowsIn('foreign_app_validator-1-1')).toBe(1);
-    expect(await world.databases('foreign')).toHaveLength(5);
+    expect(await fixture.databases('foreign')).toHaveLength(5);
     await admin.end();
   });
 
   test('a newer set refuses an older plan', async () => {
-    const { plan, options } = await world.target('older');
-    await world.backup('second');
+    const { plan, options } = await fixture.target('older');
+    await fixture.backup('second');
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
       name: 'PlanOutdated',
       kind: 'refused',
       message: expect.stringContaining('backup validator-1/2 was sealed after it'),
     });
-    const head = join(world.folder, 'vault/sets/validator-1/manifests/00000002.json');
+    const head = join(fixture.folder, 'vault/sets/validator-1/manifests/00000002.json');
     await chmod(head, 0o600);
     await truncate(head, 100);
     // A plan made now passes over the damaged set, and so must its execution.

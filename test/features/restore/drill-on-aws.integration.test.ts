@@ -14,7 +14,7 @@ import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
-import { createDrillFixture } from '../../support/drills/world.ts';
+import { createDrillFixture } from '../../support/drills/fixture.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
@@ -143,11 +143,11 @@ test('a drill that was stopped is not called a backup', async () => {
 });
 
 test('a set with snapshots is not drilled on this machine, which would call it doubtful', async () => {
-  const world = createDrillFixture();
-  await world.seal('2026-11-01T00:00:00Z');
+  const fixture = createDrillFixture();
+  await fixture.seal('2026-11-01T00:00:00Z');
   const vault = createFolderVault(join(folder, 'vault'));
-  for await (const { key } of world.vault.list(''))
-    await vault.putOnce(key, (await world.vault.get(key)) ?? new Uint8Array());
+  for await (const { key } of fixture.vault.list(''))
+    await vault.putOnce(key, (await fixture.vault.get(key)) ?? new Uint8Array());
   const refused = {
     name: 'UsageError',
     message: expect.stringContaining('toy-1/1 has snapshots of RDS (app, ledger)'),

@@ -16,15 +16,15 @@ import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
+import { type RestoreFixture, startRestoreFixture } from '../../support/restore/fixture.ts';
 
 describeWithPostgres('a restore test', () => {
-  let world: RestoreFixture;
+  let fixture: RestoreFixture;
   let running = 0;
   beforeAll(async () => {
-    world = await startRestoreFixture();
+    fixture = await startRestoreFixture();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   const startServer = async (): Promise<IsolatedServer> => {
     const server = await startIsolatedPostgres({ environment: process.env });
@@ -33,22 +33,22 @@ describeWithPostgres('a restore test', () => {
     return { ...server, stop };
   };
   const options = (): DrillOptions => ({
-    vault: world.vault,
-    publicKeys: [world.keys.publicKey],
+    vault: fixture.vault,
+    publicKeys: [fixture.keys.publicKey],
     lookupProtocol: getProtocol,
     environment: process.env,
     startServer,
-    decrypt: createAgeDecryption(world.identity),
+    decrypt: createAgeDecryption(fixture.identity),
     clock: { now: () => new Date() },
     elapsed: () => performance.now(),
   });
   const copied = async (name: string): Promise<{ vault: Vault; path: (key: string) => string }> => {
-    const folder = join(world.folder, name);
-    await cp(fileURLToPath(world.vault.url), folder, { recursive: true });
+    const folder = join(fixture.folder, name);
+    await cp(fileURLToPath(fixture.vault.url), folder, { recursive: true });
     return { vault: createFolderVault(folder), path: (key) => join(folder, key) };
   };
   const keyOf = async (ending: RegExp): Promise<string> => {
-    for await (const { key } of world.vault.list('sets/')) if (ending.test(key)) return key;
+    for await (const { key } of fixture.vault.list('sets/')) if (ending.test(key)) return key;
     throw new Error(`no key like ${ending}`);
   };
 
@@ -68,9 +68,9 @@ describeWithPostgres('a restore test', () => {
   });
 
   test('needs only a vault and its keys, and then leaves no record', async () => {
-    await writeFile(join(world.folder, 'drill-identity.txt'), world.identity);
-    const access = { vault: world.vault.url, publicKey: [world.keys.publicKey] };
-    const ctx = createTestVaultContext({ cwd: world.folder }, access);
+    await writeFile(join(fixture.folder, 'drill-identity.txt'), fixture.identity);
+    const access = { vault: fixture.vault.url, publicKey: [fixture.keys.publicKey] };
+    const ctx = createTestVaultContext({ cwd: fixture.folder }, access);
     const report = await runDrill(ctx, { identity: 'drill-identity.txt' });
     expect(report).toMatchObject({
       result: { set: 'validator-1/1', outcome: 'passed' },
@@ -84,12 +84,12 @@ describeWithPostgres('a restore test', () => {
     const { vault } = await copied('recorded');
     const result = await drillSet('validator-1', 1, { ...options(), vault });
     const keys = await Promise.all(
-      [1, 2, 3].map((rtoMilliseconds) => recordDrill(vault, world.keys.signer, { ...result, rtoMilliseconds })),
+      [1, 2, 3].map((rtoMilliseconds) => recordDrill(vault, fixture.keys.signer, { ...result, rtoMilliseconds })),
     );
     expect(keys.sort()).toEqual([1, 2, 3].map((n) => `drills/validator-1/0000000${n}.json`));
     const report = await verifyVault({
       vault,
-      publicKeys: [world.keys.publicKey],
+      publicKeys: [fixture.keys.publicKey],
       lookupProtocol: getProtocol,
       depth: 'structure',
     });

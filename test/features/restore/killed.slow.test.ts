@@ -7,7 +7,7 @@ import { undoDatabaseRestores } from '../../../src/features/restore/apply/undo.t
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import type { CrashRequest } from '../../support/restore/apply-and-die.ts';
-import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
+import { type RestoreFixture, startRestoreFixture } from '../../support/restore/fixture.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 /** Every point that a restore passes, and how far it is then. */
@@ -22,16 +22,16 @@ const POINTS = [
 ] as const;
 
 describeWithPostgres('a restore that is killed', () => {
-  let world: RestoreFixture;
+  let fixture: RestoreFixture;
   beforeAll(async () => {
-    world = await startRestoreFixture();
+    fixture = await startRestoreFixture();
     // What is restored has been stopped: its load, and who carried it.
-    await world.network.load.stop();
+    await fixture.network.load.stop();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   async function killedAt(name: string, at: string, count: number) {
-    const { plan, options } = await world.target(name);
+    const { plan, options } = await fixture.target(name);
     const urls = Object.fromEntries(
       plan.components.map(({ component }) => [
         component,
@@ -43,9 +43,9 @@ describeWithPostgres('a restore that is killed', () => {
       urls,
       at,
       count,
-      vault: join(world.folder, 'vault'),
-      publicKey: world.keys.publicKey,
-      identity: world.identity,
+      vault: join(fixture.folder, 'vault'),
+      publicKey: fixture.keys.publicKey,
+      identity: fixture.identity,
     };
     const child = spawn(process.execPath, [join(import.meta.dirname, '../../support/restore/apply-and-die.ts')], {
       stdio: ['pipe', 'inherit', 'inherit'],
@@ -57,7 +57,7 @@ describeWithPostgres('a restore that is killed', () => {
   }
 
   const ledgerEnd = async (database: string) => {
-    const client = await connectPostgres(world.network.server.url(database));
+    const client = await connectPostgres(fixture.network.server.url(database));
     const { rows } = await client.query<{ end: string }>(
       'SELECT ledger_end::text AS end FROM participant.lapi_parameters',
     );
@@ -73,14 +73,14 @@ describeWithPostgres('a restore that is killed', () => {
       `${name}_participant_before_validator-1-1`,
     ]);
     expect(await ledgerEnd(`${name}_participant`)).toHaveLength(1);
-    expect(await world.databases(name)).toHaveLength(4);
+    expect(await fixture.databases(name)).toHaveLength(4);
   });
 
   test.each(POINTS)('at "%s" (%i) goes back when that is asked for', async (at, count) => {
     const name = `back_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
     await eventually(() => undoDatabaseRestores(plan, options));
-    const left = await world.databases(name);
+    const left = await fixture.databases(name);
     expect(left).toEqual(expect.arrayContaining([`${name}_app`, `${name}_participant`]));
     expect(left.filter((database) => database.includes('_before_'))).toEqual([]);
     await expect(ledgerEnd(`${name}_participant`)).rejects.toThrow('lapi_parameters');

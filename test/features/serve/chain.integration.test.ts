@@ -84,54 +84,54 @@ const served = ({ node, ports }: ReturnType<typeof chainServer>) => {
 
 describe('serving a chain', () => {
   test('follows what is set from the next slot on, without a restart', async () => {
-    const world = chainServer('2026-11-21T01:00Z', { enabled: false, timesADay: 4 });
-    served(world);
-    await world.time.pass('2026-11-21T07:00Z');
-    expect(world.runs).toEqual([]);
-    await world.set({ enabled: true });
-    await world.time.pass('2026-11-21T12:01Z');
-    expect(world.runs).toEqual(['11-21T12:00 for 11-21T12:00']);
+    const fixture = chainServer('2026-11-21T01:00Z', { enabled: false, timesADay: 4 });
+    served(fixture);
+    await fixture.time.pass('2026-11-21T07:00Z');
+    expect(fixture.runs).toEqual([]);
+    await fixture.set({ enabled: true });
+    await fixture.time.pass('2026-11-21T12:01Z');
+    expect(fixture.runs).toEqual(['11-21T12:00 for 11-21T12:00']);
     // Meanwhile it waits for 18:00.
-    await world.set({ timesADay: 3 });
-    await world.time.pass('2026-11-21T16:01Z');
-    await world.set({ timesADay: 1 });
-    await world.time.pass('2026-11-22T01:00Z');
-    await world.set({ enabled: false });
-    await world.time.pass('2026-11-23T00:01Z');
-    expect(world.runs.slice(1)).toEqual(['11-21T16:00 for 11-21T16:00', '11-22T00:00 for 11-22T00:00']);
-    expect(world.notices).toEqual([]);
-    expect(world.pings).toHaveLength(3);
+    await fixture.set({ timesADay: 3 });
+    await fixture.time.pass('2026-11-21T16:01Z');
+    await fixture.set({ timesADay: 1 });
+    await fixture.time.pass('2026-11-22T01:00Z');
+    await fixture.set({ enabled: false });
+    await fixture.time.pass('2026-11-23T00:01Z');
+    expect(fixture.runs.slice(1)).toEqual(['11-21T16:00 for 11-21T16:00', '11-22T00:00 for 11-22T00:00']);
+    expect(fixture.notices).toEqual([]);
+    expect(fixture.pings).toHaveLength(3);
   });
 
   test('goes on at once while a run takes as much as one may, and then waits for its next slot', async () => {
-    const world = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
-    world.long.runs = 3;
-    served(world);
-    await world.time.pass('2026-11-21T07:00Z');
-    expect(world.runs).toHaveLength(3);
-    await world.time.pass('2026-11-21T12:01Z');
-    expect(world.runs.slice(3)).toEqual(['11-21T12:00 for 11-21T12:00']);
+    const fixture = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
+    fixture.long.runs = 3;
+    served(fixture);
+    await fixture.time.pass('2026-11-21T07:00Z');
+    expect(fixture.runs).toHaveLength(3);
+    await fixture.time.pass('2026-11-21T12:01Z');
+    expect(fixture.runs.slice(3)).toEqual(['11-21T12:00 for 11-21T12:00']);
     const once = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     once.long.runs = 2;
     expect((await runSchedulerOnce([once.node], once.ports, AbortSignal.any([]))).slots).toHaveLength(2);
   });
 
   test('once leaves out a chain of which nothing is due', async () => {
-    const world = chainServer('2026-11-21T07:00Z', { enabled: false, timesADay: 4 });
-    const once = async () => (await runSchedulerOnce([world.node], world.ports, AbortSignal.any([]))).slots;
+    const fixture = chainServer('2026-11-21T07:00Z', { enabled: false, timesADay: 4 });
+    const once = async () => (await runSchedulerOnce([fixture.node], fixture.ports, AbortSignal.any([]))).slots;
     expect(await once()).toEqual([]);
-    await world.set({ enabled: true });
+    await fixture.set({ enabled: true });
     expect(await once()).toEqual([]);
-    await world.time.pass('2026-11-21T12:10Z');
+    await fixture.time.pass('2026-11-21T12:10Z');
     expect(await once()).toMatchObject([{ node: 'consortium', slot: '2026-11-21T12:00:00Z' }]);
   });
 
   test('whose settings cannot be read starts nothing', async () => {
-    const world = chainServer('2026-11-21T01:00Z', { enabled: true, timesADay: 4 });
-    world.vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));
-    served(world);
-    await world.time.pass('2026-11-21T12:00Z');
-    expect(world.runs).toEqual([]);
-    expect(world.lines.join('\n')).toContain('its settings cannot be read');
+    const fixture = chainServer('2026-11-21T01:00Z', { enabled: true, timesADay: 4 });
+    fixture.vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));
+    served(fixture);
+    await fixture.time.pass('2026-11-21T12:00Z');
+    expect(fixture.runs).toEqual([]);
+    expect(fixture.lines.join('\n')).toContain('its settings cannot be read');
   });
 });

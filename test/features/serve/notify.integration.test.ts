@@ -22,8 +22,8 @@ import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import { assertSpaceForNextSet, DiskTooFull } from '../../../src/local/free-space.ts';
 import { createJsonStore, type ValueStore } from '../../../src/local/json-store.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
+import { captureRejection } from '../../support/errors.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';
-import { captureRejection } from '../../support/said.ts';
 
 const START = '2026-11-21T04:00:00Z';
 const signal = new AbortController().signal;
@@ -157,11 +157,8 @@ function endFailure(alarms: AlarmBoard, node: string): Promise<void> {
 
 describe('the board of alarms', () => {
   /** A channel that tells nobody while it is down, and never takes a notice of the node `refused`. */
-  function board(
-    untold?: ValueStore<readonly Notification[]>,
-    known?: Parameters<typeof createAlarmBoard>[0]['known'],
-  ) {
-    const told: string[] = [];
+  function board(queue?: ValueStore<readonly Notification[]>, known?: Parameters<typeof createAlarmBoard>[0]['known']) {
+    const sent: string[] = [];
     const state = { down: false, calls: 0 };
     const time = new FakeTime(START);
     const channel: Channel = {
@@ -170,9 +167,9 @@ describe('the board of alarms', () => {
         state.calls += 1;
         if (node === 'refused') throw new NotificationRefused('it answered 413', 'send less');
         if (state.down || node === 'poison') throw new NotificationFailed('down', 'wait');
-        told.push(`${node} ${alarm} ${now} ${what}`);
+        sent.push(`${node} ${alarm} ${now} ${what}`);
       },
-      ...(untold && { unsent: untold }),
+      ...(queue && { unsent: queue }),
     };
     const warnings: string[] = [];
     const warn = (line: string) => void warnings.push(line);
@@ -183,18 +180,18 @@ describe('the board of alarms', () => {
       warn,
       ...(known && { known }),
     });
-    return { alarms, told, state, warnings, time, aMinuteLater: () => time.pass('2026-11-21T04:01:00Z') };
+    return { alarms, sent, state, warnings, time, aMinuteLater: () => time.pass('2026-11-21T04:01:00Z') };
   }
 
   test('tells each occasion once, and the end of it', async () => {
-    const { alarms, told } = board();
+    const { alarms, sent } = board();
     for (let n = 0; n < 3; n += 1) await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
     await alarms.raise('RUN_FAILED', 'a', 'slot-2 TypeError', { what: 'down still' }, signal);
     await alarms.raise('RUN_FAILED', 'b', 'slot-1 TypeError', { what: 'down' }, signal);
     expect(alarms.isQuiet()).toBe(false);
     for (const node of ['a', 'a', 'b']) await endFailure(alarms, node);
     expect(alarms.isQuiet()).toBe(true);
-    expect(told).toEqual([
+    expect(sent).toEqual([
       'a RUN_FAILED raised down',
       'a RUN_FAILED raised down still',
       'b RUN_FAILED raised down',
@@ -204,17 +201,17 @@ describe('the board of alarms', () => {
   });
 
   test('tells other people’s words as one line, without what steers a terminal', async () => {
-    const { alarms, told } = board();
+    const { alarms, sent } = board();
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'no database x\u001b[2J\na: sealed' }, signal);
-    expect(told).toEqual([String.raw`a RUN_FAILED raised no database x\u001b[2J\na: sealed`]);
+    expect(sent).toEqual([String.raw`a RUN_FAILED raised no database x\u001b[2J\na: sealed`]);
   });
 
   test('keeps what could not be told, and tells it later in order', async () => {
-    const { alarms, told, state, warnings, aMinuteLater } = board();
+    const { alarms, sent, state, warnings, aMinuteLater } = board();
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
     await endFailure(alarms, 'a');
-    expect(told).toEqual([]);
+    expect(sent).toEqual([]);
     expect(warnings[1]).toBe(
       'test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down. wait',
     );
@@ -223,29 +220,29 @@ describe('the board of alarms', () => {
     state.down = false;
     await aMinuteLater();
     await Promise.all([alarms.flush(signal), alarms.flush(signal)]);
-    expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
+    expect(sent).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
   });
 
   test('tells at the next start what could not be told, before anything newer, and once', async () => {
-    const untold = createJsonStore<readonly Notification[]>(join(dir, 'kept', 'untold.json'));
-    const first = board(untold);
+    const queue = createJsonStore<readonly Notification[]>(join(dir, 'kept', 'queue.json'));
+    const first = board(queue);
     first.state.down = true;
     await first.alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
 
-    const second = board(untold);
+    const second = board(queue);
     await second.alarms.raise('RUN_FAILED', 'b', '1', { what: 'down too' }, signal);
-    expect(second.told).toEqual(['a RUN_FAILED raised down', 'b RUN_FAILED raised down too']);
+    expect(second.sent).toEqual(['a RUN_FAILED raised down', 'b RUN_FAILED raised down too']);
 
-    const third = board(untold);
+    const third = board(queue);
     await third.alarms.flush(signal);
-    expect(third.told).toEqual([]);
+    expect(third.sent).toEqual([]);
     expect(await readdir(join(dir, 'kept'))).toEqual([]);
   });
 
   test('says so where nothing can be kept for the next start, and goes on', async () => {
     await writeFile(join(dir, 'file'), '');
-    const { alarms, told, warnings, state, aMinuteLater } = board(
-      createJsonStore<readonly Notification[]>(join(dir, 'file', 'untold.json')),
+    const { alarms, sent, warnings, state, aMinuteLater } = board(
+      createJsonStore<readonly Notification[]>(join(dir, 'file', 'queue.json')),
     );
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -253,35 +250,35 @@ describe('the board of alarms', () => {
     state.down = false;
     await aMinuteLater();
     await alarms.flush(signal);
-    expect(told).toEqual(['a RUN_FAILED raised down']);
+    expect(sent).toEqual(['a RUN_FAILED raised down']);
   });
 
   test('goes on behind a notice that is refused for good, and says which it was', async () => {
-    const { alarms, told, warnings, aMinuteLater } = board();
+    const { alarms, sent, warnings, aMinuteLater } = board();
     await alarms.raise('RUN_FAILED', 'refused', '1', { what: 'long' }, signal);
     expect(warnings[1]).toContain('sent again later: refused: RUN_FAILED raised: it answered 413');
     await aMinuteLater();
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
     await endFailure(alarms, 'a');
-    expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
+    expect(sent).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
     const refused = 'test refused a notification, which is not sent again: refused: RUN_FAILED raised: it answered 413';
     expect(warnings.filter((line) => line === refused)).toHaveLength(1);
   });
 
   test('goes on behind a notice that alone always fails, and loses none while all fail', async () => {
-    const { alarms, told, state, warnings, time } = board();
+    const { alarms, sent, state, warnings, time } = board();
     await alarms.raise('RUN_FAILED', 'poison', '1', { what: 'odd' }, signal);
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
     await time.pass('2026-11-21T04:05:00Z');
     await alarms.flush(signal);
-    expect(told).toEqual([]);
+    expect(sent).toEqual([]);
     state.down = true;
     await time.pass('2026-11-21T06:00:00Z');
     await alarms.flush(signal);
     state.down = false;
     await time.pass('2026-11-21T06:05:00Z');
     await alarms.flush(signal);
-    expect(told).toEqual(['a RUN_FAILED raised down']);
+    expect(sent).toEqual(['a RUN_FAILED raised down']);
     expect(warnings.at(-1)).toBe(
       'test refused a notification, which is not sent again: poison: RUN_FAILED raised: down',
     );
@@ -290,36 +287,36 @@ describe('the board of alarms', () => {
   test('tells a lasting fault once, however often it is started, and then its end', async () => {
     const file = createJsonStore<KnownAlarms>(join(dir, 'known', 'alarms.json'));
     const started = async () => board(undefined, { before: (await file.read()) ?? {}, file });
-    for (const told of [['a RUN_FAILED raised down'], []]) {
+    for (const sent of [['a RUN_FAILED raised down'], []]) {
       const once = await started();
       expect(once.alarms.isQuiet()).toBe(true);
       await once.alarms.raise('RUN_FAILED', 'a', 'slot-1 EROFS', { what: 'down' }, signal);
       expect(once.alarms.isQuiet()).toBe(false);
-      expect(once.told).toEqual(told);
+      expect(once.sent).toEqual(sent);
     }
-    const { alarms, told } = await started();
+    const { alarms, sent } = await started();
     await endFailure(alarms, 'a');
-    expect(told).toEqual(['a RUN_FAILED cleared the problem has ended']);
+    expect(sent).toEqual(['a RUN_FAILED cleared the problem has ended']);
     expect(await file.read()).toBeUndefined();
   });
 
   test('says once that the next start cannot know what was told', async () => {
     await writeFile(join(dir, 'no-folder'), '');
-    const { alarms, told, warnings } = board(undefined, {
+    const { alarms, sent, warnings } = board(undefined, {
       before: {},
       file: createJsonStore<KnownAlarms>(join(dir, 'no-folder', 'alarms.json')),
     });
     for (const node of ['a', 'b']) await alarms.raise('RUN_FAILED', node, '1', { what: 'down' }, signal);
-    expect(told).toHaveLength(2);
+    expect(sent).toHaveLength(2);
     expect(warnings.filter((line) => line.includes('may send the same notifications again'))).toHaveLength(1);
   });
 
   test('tells the end of what was raised before a restart, and not its beginning again', async () => {
-    const { alarms, told } = board();
+    const { alarms, sent } = board();
     alarms.adopt('RUN_FAILED', 'a', 'slot-1 TypeError');
     await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
     await endFailure(alarms, 'a');
-    expect(told).toEqual(['a RUN_FAILED cleared the problem has ended']);
+    expect(sent).toEqual(['a RUN_FAILED cleared the problem has ended']);
   });
 });
 

@@ -65,8 +65,8 @@ function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<Ser
     ...more,
   };
   const runs = () => done.filter((line) => /\d\d:\d\d .* \d\d-\d\dT/.test(line));
-  const told = () => notices.map(({ alarm, state, at }) => `${at.slice(5, 16)} ${alarm} ${state}`);
-  return { time, steps, ports, alarms, done, notices, runs, told };
+  const listNotices = () => notices.map(({ alarm, state, at }) => `${at.slice(5, 16)} ${alarm} ${state}`);
+  return { time, steps, ports, alarms, done, notices, runs, listNotices };
 }
 
 const abort = new Set<AbortController>();
@@ -147,7 +147,7 @@ describe('serving', () => {
     const unchecked = { ...fine, notChecked: [{ id: 'replication', title: '', subject: 'a', reason: 'down' }] };
     let answers = [problem, fine];
     const assess = async () => (answers.length > 1 ? answers.shift() : answers[0]) ?? fine;
-    const { time, ports, told } = server('2026-11-21T06:30Z', {}, { assess });
+    const { time, ports, listNotices } = server('2026-11-21T06:30Z', {}, { assess });
     start([node('a')], ports);
     for (const [until, next] of [
       ['06:40', problem],
@@ -158,7 +158,7 @@ describe('serving', () => {
       await time.pass(`2026-11-21T${until}Z`);
       answers = [next];
     }
-    expect(told()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
+    expect(listNotices()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
   });
 
   test('runs the newest slot that was missed at once, then each at its time, with retention and the copy after it', async () => {
@@ -193,7 +193,7 @@ describe('serving', () => {
       if (failing) throw new TypeError('the database is down');
       return sealed('a/1');
     };
-    const { time, ports, runs, told } = server('2026-11-21T04:00Z', { backup });
+    const { time, ports, runs, listNotices } = server('2026-11-21T04:00Z', { backup });
     start([node('a')], ports);
     await time.pass('2026-11-21T08:20Z');
     expect(runs().map((line) => `${line.slice(0, 11)} ${line.slice(-5)}`)).toEqual([
@@ -215,7 +215,7 @@ describe('serving', () => {
     ]);
     failing = false;
     await time.pass('2026-11-21T09:00Z');
-    expect(told()).toEqual([
+    expect(listNotices()).toEqual([
       '11-21T04:00 RUN_FAILED raised',
       '11-21T08:00 RUN_FAILED raised',
       '11-21T08:31 RUN_FAILED cleared',
@@ -279,11 +279,14 @@ describe('serving', () => {
   test('retries a failed copy without a second run', async () => {
     let calls = 0;
     const copy = async () => (++calls < 3 ? Promise.reject(new Error('not mounted')) : []);
-    const { time, ports, runs, told } = server('2026-11-21T00:00Z', { copy });
+    const { time, ports, runs, listNotices } = server('2026-11-21T00:00Z', { copy });
     start([node('a')], ports);
     await time.pass('2026-11-21T01:00Z');
     expect([runs().length, calls]).toEqual([1, 3]);
-    expect(told()).toEqual(['11-21T00:00 SECOND_VAULT_BEHIND raised', '11-21T00:03 SECOND_VAULT_BEHIND cleared']);
+    expect(listNotices()).toEqual([
+      '11-21T00:00 SECOND_VAULT_BEHIND raised',
+      '11-21T00:03 SECOND_VAULT_BEHIND cleared',
+    ]);
   });
 
   test.each(['2026-11-20', '2026-11-22'])('follows the clock when it is set to %s', async (day) => {
@@ -341,15 +344,15 @@ describe('serving', () => {
       if (hangs) await time.pause(7 * HOUR);
       return sealed(`${name}/1`);
     };
-    const { time, ports, told } = server('2026-11-21T00:00Z', { backup });
+    const { time, ports, listNotices } = server('2026-11-21T00:00Z', { backup });
     start([node('a')], ports);
     await time.pass('2026-11-21T01:00Z');
     hangs = true;
     await time.pass('2026-11-21T10:00Z');
-    expect(told()).toEqual(['11-21T06:05 RPO_EXCEEDED raised']);
+    expect(listNotices()).toEqual(['11-21T06:05 RPO_EXCEEDED raised']);
     hangs = false;
     await time.pass('2026-11-21T12:00Z');
-    expect(told()).toEqual(['11-21T06:05 RPO_EXCEEDED raised', '11-21T11:00 RPO_EXCEEDED cleared']);
+    expect(listNotices()).toEqual(['11-21T06:05 RPO_EXCEEDED raised', '11-21T11:00 RPO_EXCEEDED cleared']);
   });
 
   test('does not ping while anything is wrong with any node', async () => {
@@ -382,14 +385,14 @@ describe('serving', () => {
       if (failing) throw new Error('no right to delete');
       return { done: [], damaged: [] };
     };
-    const { time, ports, runs, told, done } = server('2026-11-21T00:00Z', { retain });
+    const { time, ports, runs, listNotices, done } = server('2026-11-21T00:00Z', { retain });
     start([node('a')], ports);
     await time.pass('2026-11-21T00:02Z');
     failing = false;
     await time.pass('2026-11-21T01:00Z');
     expect(runs()).toHaveLength(1);
     expect(done.filter((line) => line.endsWith('copied'))).toHaveLength(3);
-    expect(told()).toEqual(['11-21T00:00 RETENTION_FAILED raised', '11-21T00:03 RETENTION_FAILED cleared']);
+    expect(listNotices()).toEqual(['11-21T00:00 RETENTION_FAILED raised', '11-21T00:03 RETENTION_FAILED cleared']);
   });
 });
 
@@ -399,13 +402,13 @@ describe('serving once', () => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
     };
-    const { ports, told } = server('2026-11-21T06:30Z', { backup });
+    const { ports, listNotices } = server('2026-11-21T06:30Z', { backup });
     const { slots: ends } = await runSchedulerOnce([node('a'), node('b')], ports, new AbortController().signal);
     expect(ends).toMatchObject([
       { node: 'a', slot: '2026-11-21T04:00:00Z', end: { state: 'done', run: { outcome: 'sealed' } } },
       { node: 'b', slot: '2026-11-21T04:00:00Z', end: { state: 'failed', errors: [{ message: 'down' }] } },
     ]);
-    expect(told()).toEqual(['11-21T06:30 RUN_FAILED raised']);
+    expect(listNotices()).toEqual(['11-21T06:30 RUN_FAILED raised']);
   });
 
   test('copies once for thirty nodes, and reports a failed copy with each', async () => {
@@ -437,14 +440,14 @@ describe('serving once', () => {
       if (failing) throw new Error('down');
       return sealed('a/1');
     };
-    const { time, ports, told } = server('2026-11-21T00:10Z', { backup });
+    const { time, ports, listNotices } = server('2026-11-21T00:10Z', { backup });
     const hourly = async (until: string) => {
       for (let at = time.now().getTime(); at <= Date.parse(until); at += HOUR * 1000) {
         await time.pass(new Date(at).toISOString());
         await runSchedulerOnce([node('a')], ports, new AbortController().signal);
       }
     };
-    const aged = () => told().filter((line) => line.includes('RPO_EXCEEDED'));
+    const aged = () => listNotices().filter((line) => line.includes('RPO_EXCEEDED'));
     await hourly('2026-11-21T12:10Z');
     // There was no set yet.
     expect(aged()).toEqual([]);

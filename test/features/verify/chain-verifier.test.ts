@@ -18,7 +18,7 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildSealedChain, createMembers, type Member } from '../../support/chain/sealed-chain.ts';
 import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
-import { parseStoredJson } from '../../support/lies.ts';
+import { parseStoredJson } from '../../support/forge.ts';
 
 test('a record that names another compression than its file in a folder has is wrong', async () => {
   const { vault, run } = await createHistoryFixture(4);
@@ -43,31 +43,31 @@ test.each([
   ['other bytes', Buffer.from('hidden')],
   ['another frame', zstdCompressSync('hidden')],
 ])('a file in a bucket is wrong if %s follow its compressed blocks', async (_, tail) => {
-  const world = await createHistoryFixture(4);
-  await world.run('one');
-  const record = parseStoredJson<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const fixture = await createHistoryFixture(4);
+  await fixture.run('one');
+  const record = parseStoredJson<ChainRecord>(fixture.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
   const key = getChainFileKey(CHAIN_NODE, record.file.name);
-  const frame = zstdCompressSync(world.vault.objects.get(key) ?? '');
+  const frame = zstdCompressSync(fixture.vault.objects.get(key) ?? '');
   const ctx = createTestVaultContext({ cwd: tmpdir() }, {});
   const verify = (bytes: Buffer) => {
-    world.vault.objects.set(key, bytes);
-    return createChainVerifier(ctx, world.vault)([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
+    fixture.vault.objects.set(key, bytes);
+    return createChainVerifier(ctx, fixture.vault)([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
   };
   expect(await verify(frame)).toEqual([]);
   expect(await verify(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
 });
 
 test('Ctrl-C ends the verification of a file in a bucket before its end', async () => {
-  const world = await createHistoryFixture(4);
-  await world.run('one');
-  const record = parseStoredJson<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const fixture = await createHistoryFixture(4);
+  await fixture.run('one');
+  const record = parseStoredJson<ChainRecord>(fixture.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
   const controller = new AbortController();
   async function* read(key: string) {
     controller.abort(new Error('interrupted'));
-    yield* world.vault.read(key);
+    yield* fixture.vault.read(key);
   }
   const ctx = createTestVaultContext({ cwd: tmpdir(), signal: controller.signal }, {});
-  const verify = createChainVerifier(ctx, { url: world.vault.url, read } as unknown as Vault);
+  const verify = createChainVerifier(ctx, { url: fixture.vault.url, read } as unknown as Vault);
   await expect(verify([record])).rejects.toThrow('interrupted');
 });
 

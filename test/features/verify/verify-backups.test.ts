@@ -16,12 +16,12 @@ let chainFile: string;
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-'));
-  const world = await createHistoryFixture(4);
-  await world.run('one');
+  const fixture = await createHistoryFixture(4);
+  await fixture.run('one');
   const vault = createFolderVault(join(cwd, 'vault'));
-  for (const [key, bytes] of world.vault.objects) await vault.putOnce(key, bytes);
-  chainFile = [...world.vault.objects.keys()].find((key) => key.endsWith('.rlp')) ?? '';
-  ctx = createTestVaultContext({ cwd }, { vault: 'vault', publicKey: [world.keys.publicKey] });
+  for (const [key, bytes] of fixture.vault.objects) await vault.putOnce(key, bytes);
+  chainFile = [...fixture.vault.objects.keys()].find((key) => key.endsWith('.rlp')) ?? '';
+  ctx = createTestVaultContext({ cwd }, { vault: 'vault', publicKey: [fixture.keys.publicKey] });
 });
 afterEach(() => rm(cwd, { recursive: true }));
 

@@ -3,19 +3,19 @@ import { expect, test } from '@jest/globals';
 import { type CacheOptions, createCache } from '../../../src/io/async/cache.ts';
 
 function createFixture(options: CacheOptions<number> = { maxAgeMs: 1000, graceMs: 1000 }) {
-  const world = { now: 0, loads: 0, isFailing: false };
-  const cache = createCache({ now: () => new Date(world.now) });
+  const fixture = { now: 0, loads: 0, isFailing: false };
+  const cache = createCache({ now: () => new Date(fixture.now) });
   const load = async () => {
-    if (world.isFailing) throw new Error('unreachable');
-    world.loads += 1;
-    return world.loads;
+    if (fixture.isFailing) throw new Error('unreachable');
+    fixture.loads += 1;
+    return fixture.loads;
   };
   const read = async (version = 'a') => {
     const data = await cache.read('key', { ...options, version }, load);
     await setImmediate();
     return data;
   };
-  return { world, read };
+  return { fixture, read };
 }
 
 test('readers share one load until the version changes', async () => {
@@ -24,42 +24,42 @@ test('readers share one load until the version changes', async () => {
 });
 
 test('an aging result is served once more while it is read again; an old one is not', async () => {
-  const { world, read } = createFixture();
+  const { fixture, read } = createFixture();
   await read();
-  world.now = 1500;
+  fixture.now = 1500;
   expect([await read(), await read()]).toEqual([1, 2]);
-  world.now = 9000;
+  fixture.now = 9000;
   expect(await read()).toBe(3);
 });
 
 test('a failure in the background does not leave the old result in place', async () => {
-  const { world, read } = createFixture();
+  const { fixture, read } = createFixture();
   await read();
-  Object.assign(world, { now: 1500, isFailing: true });
+  Object.assign(fixture, { now: 1500, isFailing: true });
   await read();
   await expect(read()).rejects.toThrow('unreachable');
 });
 
 test('a clock that steps back does not keep a result', async () => {
-  const { world, read } = createFixture();
+  const { fixture, read } = createFixture();
   await read();
-  world.now = -60_000;
+  fixture.now = -60_000;
   expect(await read()).toBe(2);
 });
 
 test('a result can decide how long it is reused', async () => {
-  const { world, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
+  const { fixture, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
   const answers: number[] = [];
-  for (world.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());
+  for (fixture.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());
   expect(answers).toEqual([1, 1, 2, 2, 3]);
 });
 
 test.each([0, 500])('a rejection is reused for %i ms', async (failureMs) => {
-  const { world, read } = createFixture({ maxAgeMs: 1000, failureMs });
-  world.isFailing = true;
+  const { fixture, read } = createFixture({ maxAgeMs: 1000, failureMs });
+  fixture.isFailing = true;
   await expect(read()).rejects.toThrow('unreachable');
-  world.isFailing = false;
+  fixture.isFailing = false;
   expect(await read().catch(() => 'failed')).toBe(failureMs === 0 ? 1 : 'failed');
-  world.now = 500;
+  fixture.now = 500;
   expect(await read()).toBe(1);
 });

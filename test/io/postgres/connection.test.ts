@@ -119,8 +119,8 @@ describe('a database’s address', () => {
   });
 
   test('does not come back in a text that somebody else wrote', () => {
-    const said = `FATAL: p@ss:word is wrong for ${url} and postgres://other:pw@host`;
-    expect(redactPassword(said, parseConnection({ url }))).toBe(
+    const serverMessage = `FATAL: p@ss:word is wrong for ${url} and postgres://other:pw@host`;
+    expect(redactPassword(serverMessage, parseConnection({ url }))).toBe(
       'FATAL: … is wrong for postgres://db.internal:6543/my%20shop and postgres://host',
     );
   });

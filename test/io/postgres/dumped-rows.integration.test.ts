@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { readDumpRows } from '../../../src/io/postgres/dumped-rows.ts';
-import { captureRejection } from '../../support/said.ts';
+import { captureRejection } from '../../support/errors.ts';
 
 const environment = process.env;
 

@@ -11,17 +11,17 @@ test.each([
   ['', 'The server does not support SSL connections', 'Turn on TLS'],
   ['', 'server does not support SSL, but SSL was required', 'Turn on TLS'],
   ['57P03', 'the database system is starting up', 'run again'],
-])('%s %s: what to do is said', (code, said, remedy) => {
-  expect(createClassifiedPostgresError(said, connection, { code })).toMatchObject({
+])('%s %s: what to do is said', (code, serverMessage, remedy) => {
+  expect(createClassifiedPostgresError(serverMessage, connection, { code })).toMatchObject({
     name: 'DatabaseUnavailable',
     remedy: expect.stringContaining(remedy),
   });
 });
 
 test('a user without the right CONNECT gets the statement that gives it', () => {
-  const said = 'permission denied for database "app": User does not have CONNECT privilege.';
+  const serverMessage = 'permission denied for database "app": User does not have CONNECT privilege.';
   for (const code of ['42501', '']) {
-    expect(createClassifiedPostgresError(said, connection, { code })).toMatchObject({
+    expect(createClassifiedPostgresError(serverMessage, connection, { code })).toMatchObject({
       name: 'LoginRefused',
       remedy: expect.stringContaining('GRANT CONNECT ON DATABASE "app" TO "node";'),
     });

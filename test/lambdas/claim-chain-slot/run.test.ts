@@ -20,7 +20,7 @@ function startIn(vault: Vault, tick: ChainTick, slot: string, reason: 'schedule'
   );
 }
 
-function chainWorld(initial: ChainSettings, timeZone = 'UTC') {
+function chainFixture(initial: ChainSettings, timeZone = 'UTC') {
   const vault = new MemoryVault();
   const tick: ChainTick = { ...initial, timeZone };
   const start = (slot: string, reason: 'schedule' | 'manual' = 'schedule') => startIn(vault, tick, slot, reason);
@@ -52,12 +52,12 @@ describe('a chain that is started every hour', () => {
   ] as const)(
     'is run %i times a day where the configuration says so, and at no other hour',
     async (timesADay, slots) => {
-      expect(await chainWorld({ enabled: true, timesADay }).day('2026-11-24')).toEqual(slots);
+      expect(await chainFixture({ enabled: true, timesADay }).day('2026-11-24')).toEqual(slots);
     },
   );
 
   test('is not run before it is switched on, and then from the next slot on', async () => {
-    const { vault, start, set, day } = chainWorld(OFF);
+    const { vault, start, set, day } = chainFixture(OFF);
     expect(await start('2026-11-24T06:00:00Z')).toMatchObject({ outcome: 'not-due', seq: 0 });
     expect(vault.objects.size).toBe(0);
     await set('2026-11-24T06:30:00Z', { enabled: true });
@@ -90,18 +90,18 @@ describe('a chain that is started every hour', () => {
   });
 
   test('is run by hand whatever the settings are', async () => {
-    const { start } = chainWorld(OFF);
+    const { start } = chainFixture(OFF);
     expect(await start('2026-11-24T07:00:00Z', 'manual')).toMatchObject({ outcome: 'taken' });
   });
 
   test('is run at the hours of its time zone, and on a day of 25 hours at those that `serve` has, too', async () => {
-    expect(await chainWorld(ON, 'Europe/Zurich').day('2026-11-24')).toEqual(['05:00', '11:00', '17:00', '23:00']);
+    expect(await chainFixture(ON, 'Europe/Zurich').day('2026-11-24')).toEqual(['05:00', '11:00', '17:00', '23:00']);
     // Midnight is at 22:00 UTC of the day before; the clocks go back at 01:00 UTC, and six hours stay six hours.
-    expect(await chainWorld(ON, 'Europe/Zurich').day('2026-10-25')).toEqual(['04:00', '10:00', '16:00', '23:00']);
+    expect(await chainFixture(ON, 'Europe/Zurich').day('2026-10-25')).toEqual(['04:00', '10:00', '16:00', '23:00']);
   });
 
   test('whose settings were damaged is not run by guess', async () => {
-    const { vault, set, start } = chainWorld(ON);
+    const { vault, set, start } = chainFixture(ON);
     await set('2026-11-24T06:30:00Z', { timesADay: 1 });
     vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));
     await expect(start('2026-11-25T00:00:00Z')).rejects.toMatchObject({ name: 'NotADocument' });

@@ -6,7 +6,7 @@ import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.
 import { requireSetBySelector } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { holdStatus, holdStatusThen } from '../../fakes/snapshots/world.ts';
+import { holdStatus, holdStatusThen } from '../../fakes/snapshots/state.ts';
 import { toyProtocol } from '../../support/sets/toy-sets.ts';
 import {
   createTwoAccounts,
@@ -18,48 +18,48 @@ import {
   SECOND,
 } from '../../support/snapshots/copies.ts';
 
-let world: ReturnType<typeof createTwoAccounts>;
+let fixture: ReturnType<typeof createTwoAccounts>;
 beforeEach(async () => {
-  world = createTwoAccounts();
-  await world.seal('one');
+  fixture = createTwoAccounts();
+  await fixture.seal('one');
 });
 
-const called = (rds: (typeof world)['here'], pattern: RegExp) => rds.log.filter(({ action }) => pattern.test(action));
-const begun = () => called(world.there, /^Copy/);
-const tagsOf = (copy: ReturnType<typeof world.copies>[number] | undefined) =>
+const called = (rds: (typeof fixture)['here'], pattern: RegExp) => rds.log.filter(({ action }) => pattern.test(action));
+const begun = () => called(fixture.there, /^Copy/);
+const tagsOf = (copy: ReturnType<typeof fixture.copies>[number] | undefined) =>
   Object.fromEntries((copy?.shape.TagList ?? []).map(({ Key, Value }) => [Key, Value]));
 
 /** Looks until nothing is to be waited for, at most so often; a call that RDS did not answer is made again. */
 async function untilDone(most = 20) {
   for (let looks = 1; looks <= most; looks++) {
     try {
-      const { done } = await world.look();
+      const { done } = await fixture.look();
       if (done) return looks;
     } catch (error) {
       if ((error as Error).name !== 'RdsUnavailable' && (error as Error).name !== 'SnapshotsUnavailable') throw error;
     }
-    world.pass(60);
+    fixture.pass(60);
   }
   throw new Error('never done');
 }
 
 describe('the copies of a set’s snapshots', () => {
   test('are shared, copied under the second vault’s key with their proofs, ended to be shared, and told of', async () => {
-    expect(await world.look()).toMatchObject({ done: false, going: 2, copied: 0 });
-    expect(world.shared()).toEqual([SECOND, SECOND]);
-    world.pass(60);
-    expect(await world.look()).toMatchObject({ done: false, going: 2, waitSeconds: 15 });
-    expect(await readCopyRecords(world.second, 'one')).toEqual({ app: undefined, ledger: undefined });
-    world.pass(60);
-    expect(await world.look()).toEqual({ done: true, waitSeconds: 0, copied: 2, going: 0, waiting: 0 });
-    expect(world.shared()).toEqual([]);
-    for (const { order, reference, artifact } of await listCopyOrders(world.vault)) {
-      const copy = world
+    expect(await fixture.look()).toMatchObject({ done: false, going: 2, copied: 0 });
+    expect(fixture.shared()).toEqual([SECOND, SECOND]);
+    fixture.pass(60);
+    expect(await fixture.look()).toMatchObject({ done: false, going: 2, waitSeconds: 15 });
+    expect(await readCopyRecords(fixture.second, 'one')).toEqual({ app: undefined, ledger: undefined });
+    fixture.pass(60);
+    expect(await fixture.look()).toEqual({ done: true, waitSeconds: 0, copied: 2, going: 0, waiting: 0 });
+    expect(fixture.shared()).toEqual([]);
+    for (const { order, reference, artifact } of await listCopyOrders(fixture.vault)) {
+      const copy = fixture
         .copies()
         .find(({ shape }) => tagsOf({ shape } as never)['ledgerhold:copy-of'] === reference.arn);
-      expect(copy?.shape.KmsKeyId).toBe(world.key);
+      expect(copy?.shape.KmsKeyId).toBe(fixture.key);
       expect(tagsOf(copy)).toMatchObject({ ...reference.tags, 'ledgerhold:set': 'toy-1/1', ...order.tags });
-      expect((await readCopyRecords(world.second, 'one'))[reference.component]).toMatchObject({
+      expect((await readCopyRecords(fixture.second, 'one'))[reference.component]).toMatchObject({
         reference: artifact.sha256,
         id: order.id,
         copyOf: reference.arn,
@@ -70,28 +70,28 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('get the owner’s tags of their originals', async () => {
-    for (const { shape } of world.here.world.snapshots.values()) shape.TagList?.push({ Key: 'team', Value: 'db' });
+    for (const { shape } of fixture.here.state.snapshots.values()) shape.TagList?.push({ Key: 'team', Value: 'db' });
     await untilDone();
-    expect(world.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
+    expect(fixture.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
   });
 
   test('lack nothing afterwards, and a look at what was lacking changes nothing', async () => {
-    const lacking = await listUncopiedSnapshots(world.vault, world.second, 100);
+    const lacking = await listUncopiedSnapshots(fixture.vault, fixture.second, 100);
     expect(lacking.map(({ seq, component }) => ({ seq, component }))).toEqual([
       { seq: 1, component: 'app' },
       { seq: 1, component: 'ledger' },
     ]);
     await untilDone();
-    expect(await listUncopiedSnapshots(world.vault, world.second, 100)).toEqual([]);
-    const before = [...world.second.objects.keys()];
-    for (const rds of [world.here, world.there]) rds.log.length = 0;
-    expect(await world.look(20, lacking)).toMatchObject({ done: true, copied: 2 });
-    expect([...world.here.log, ...world.there.log]).toEqual([]);
-    expect([...world.second.objects.keys()]).toEqual(before);
+    expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
+    const before = [...fixture.second.objects.keys()];
+    for (const rds of [fixture.here, fixture.there]) rds.log.length = 0;
+    expect(await fixture.look(20, lacking)).toMatchObject({ done: true, copied: 2 });
+    expect([...fixture.here.log, ...fixture.there.log]).toEqual([]);
+    expect([...fixture.second.objects.keys()]).toEqual(before);
   });
 
   test('are named by the turn that has copied the last object, with a time until which they are looked at', async () => {
-    const { vault, second, now } = world;
+    const { vault, second, now } = fixture;
     const journal = { note: () => {}, failure: () => {} };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
     const taken = (milliseconds: number) =>
@@ -106,9 +106,9 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('prove in the second vault as a note where they lie; another capture’s is a violation', async () => {
-    await copyMissingVaultObjects(world.vault, world.second);
+    await copyMissingVaultObjects(fixture.vault, fixture.second);
     await untilDone();
-    const { keys, second } = world;
+    const { keys, second } = fixture;
     const prove = () =>
       verifyVault({ vault: second, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
     const proven = await prove();
@@ -132,20 +132,20 @@ describe('the copies of a set’s snapshots', () => {
 
   test('end the same whichever call is throttled, is not answered, or loses its answer', async () => {
     await untilDone();
-    const calls = world.here.log.length + world.there.log.length;
+    const calls = fixture.here.log.length + fixture.there.log.length;
     expect(calls).toBeGreaterThan(10);
     for (const fault of ['answer lost', { code: 'Throttling' }, { code: 'InternalFailure', status: 500 }] as const) {
       for (let at = 0; at < calls; at++) {
-        world = createTwoAccounts();
-        await world.seal('one');
+        fixture = createTwoAccounts();
+        await fixture.seal('one');
         let n = 0;
         const strike = () => (n++ === at ? fault : undefined);
-        world.here.onCall(strike);
-        world.there.onCall(strike);
+        fixture.here.onCall(strike);
+        fixture.there.onCall(strike);
         await untilDone();
-        expect(world.copies()).toHaveLength(2);
-        expect(world.shared()).toEqual([]);
-        expect(await readCopyRecords(world.second, 'one')).toMatchObject({
+        expect(fixture.copies()).toHaveLength(2);
+        expect(fixture.shared()).toEqual([]);
+        expect(await readCopyRecords(fixture.second, 'one')).toMatchObject({
           app: { kind: 'instance' },
           ledger: { kind: 'cluster' },
         });
@@ -154,19 +154,19 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('of two lookers at once are made once', async () => {
-    await Promise.all([world.look(), world.look()]);
-    world.pass(120);
-    await Promise.all([world.look(), world.look()]);
-    expect(world.copies()).toHaveLength(2);
-    expect(await world.look()).toMatchObject({ done: true });
+    await Promise.all([fixture.look(), fixture.look()]);
+    fixture.pass(120);
+    await Promise.all([fixture.look(), fixture.look()]);
+    expect(fixture.copies()).toHaveLength(2);
+    expect(await fixture.look()).toMatchObject({ done: true });
   });
 
   test('in another Region of one account are shared with nobody', async () => {
-    world = createTwoAccounts({ account: FIRST });
-    await world.seal('one');
+    fixture = createTwoAccounts({ account: FIRST });
+    await fixture.seal('one');
     await untilDone();
-    expect(called(world.here, /^Modify/)).toEqual([]);
-    expect((await readCopyRecords(world.second, 'one'))['app']?.arn).toContain(`:eu-west-1:${FIRST}:`);
+    expect(called(fixture.here, /^Modify/)).toEqual([]);
+    expect((await readCopyRecords(fixture.second, 'one'))['app']?.arn).toContain(`:eu-west-1:${FIRST}:`);
   });
 });
 
@@ -176,49 +176,49 @@ describe('what is waited for', () => {
     async (busy) => {
       const strike = ({ action }: { action: string }) =>
         action === busy ? { code: 'InvalidDBSnapshotState' } : undefined;
-      world.here.onCall(strike);
-      world.there.onCall(strike);
-      expect(await world.look()).toMatchObject({ done: false, going: 1, waiting: 1 });
-      world.here.onCall(() => undefined);
-      world.there.onCall(() => undefined);
+      fixture.here.onCall(strike);
+      fixture.there.onCall(strike);
+      expect(await fixture.look()).toMatchObject({ done: false, going: 1, waiting: 1 });
+      fixture.here.onCall(() => undefined);
+      fixture.there.onCall(() => undefined);
       await untilDone();
-      expect(world.copies()).toHaveLength(2);
+      expect(fixture.copies()).toHaveLength(2);
     },
   );
 
   test('is what RDS has no room for at once: four, those of the newest sets first', async () => {
-    for (const slot of ['two', 'three']) await world.seal(slot);
-    expect(await world.look()).toMatchObject({ going: 4, waiting: 2 });
-    expect(new Set(world.copies().map((copy) => tagsOf(copy)['ledgerhold:set']))).toEqual(
+    for (const slot of ['two', 'three']) await fixture.seal(slot);
+    expect(await fixture.look()).toMatchObject({ going: 4, waiting: 2 });
+    expect(new Set(fixture.copies().map((copy) => tagsOf(copy)['ledgerhold:set']))).toEqual(
       new Set(['toy-1/3', 'toy-1/2']),
     );
-    world.pass(120);
-    expect(await world.look()).toMatchObject({ copied: 4, going: 2, waiting: 0 });
+    fixture.pass(120);
+    expect(await fixture.look()).toMatchObject({ copied: 4, going: 2, waiting: 0 });
   });
 
   test('is left to the next run when this one has looked for long enough', async () => {
-    await world.look();
-    expect(await world.look(0)).toMatchObject({ done: true, waitSeconds: 0, going: 2 });
+    await fixture.look();
+    expect(await fixture.look(0)).toMatchObject({ done: true, waitSeconds: 0, going: 2 });
   });
 
   test('is nothing of a set that has expired, nor of one whose tombstone is written though its references are there', async () => {
-    const { vault, keys, now } = world;
+    const { vault, keys, now } = fixture;
     const stored = await requireSetBySelector(vault, 'toy-1/1');
     const janitor = { remove: async () => false, sweepUnfinished: async () => 0 };
     await expireSet({ stored, snapshots: new Map() }, ['old'], { vault, janitor, clock: { now }, signer: keys.signer });
-    expect(await listUncopiedSnapshots(vault, world.second, 100)).toHaveLength(2);
-    expect(await world.look()).toMatchObject({ done: true, copied: 2 });
+    expect(await listUncopiedSnapshots(vault, fixture.second, 100)).toHaveLength(2);
+    expect(await fixture.look()).toMatchObject({ done: true, copied: 2 });
     expect(begun()).toEqual([]);
     for (const key of [...vault.objects.keys()]) if (key.endsWith('.snapshot.json')) vault.objects.delete(key);
-    expect(await listUncopiedSnapshots(vault, world.second, 100)).toEqual([]);
+    expect(await listUncopiedSnapshots(vault, fixture.second, 100)).toEqual([]);
   });
 });
 
 test('a copy that RDS has not begun yet is waited for, and stays shared', async () => {
-  world.there.world.course = () =>
+  fixture.there.state.course = () =>
     holdStatusThen(60, 'pending', holdStatusThen(120, 'copying', holdStatus('available')));
   await untilDone();
-  expect(await listUncopiedSnapshots(world.vault, world.second, 100)).toEqual([]);
+  expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
 });
 
 describe('what will not heal', () => {
@@ -229,19 +229,19 @@ describe('what will not heal', () => {
       message: expect.stringMatching(message),
       remedy: expect.stringMatching(remedy),
     });
-    expect((await readCopyRecords(world.second, 'one'))['ledger']).toBeDefined();
-    expect((await readCopyRecords(world.second, 'one'))['app']).toBeUndefined();
-    expect(world.failures).toContainEqual({ node: 'toy-1', seq: 1, component: 'app' });
-    expect(world.shared()).toEqual([]);
+    expect((await readCopyRecords(fixture.second, 'one'))['ledger']).toBeDefined();
+    expect((await readCopyRecords(fixture.second, 'one'))['app']).toBeUndefined();
+    expect(fixture.failures).toContainEqual({ node: 'toy-1', seq: 1, component: 'app' });
+    expect(fixture.shared()).toEqual([]);
   }
   const app = async () => {
-    const [found] = (await listCopyOrders(world.vault)).filter(({ reference }) => reference.component === 'app');
+    const [found] = (await listCopyOrders(fixture.vault)).filter(({ reference }) => reference.component === 'app');
     if (found === undefined) throw new Error('a backup has an app');
     return found;
   };
   const course = async (status: string) => {
     const { order } = await app();
-    world.there.world.course = (id) =>
+    fixture.there.state.course = (id) =>
       id === order.id
         ? holdStatusThen(30, 'creating', holdStatus(status))
         : holdStatusThen(120, 'creating', holdStatus('available'));
@@ -250,10 +250,10 @@ describe('what will not heal', () => {
   test('is a copy that failed; deleted by its account, it is made again', async () => {
     await course('failed');
     await fails(/copy second-toy-net-\w+ .*failed/, /delete a failed copy/);
-    world.there.world.course = () => holdStatus('available');
-    world.there.world.snapshots.delete((await app()).order.id);
+    fixture.there.state.course = () => holdStatus('available');
+    fixture.there.state.snapshots.delete((await app()).order.id);
     await untilDone();
-    expect((await readCopyRecords(world.second, 'one'))['app']).toBeDefined();
+    expect((await readCopyRecords(fixture.second, 'one'))['app']).toBeDefined();
   });
 
   test('is a status that nobody knows', async () => {
@@ -268,22 +268,22 @@ describe('what will not heal', () => {
     ['that does not say when it was asked for', { 'ledgerhold:asked-at': 'once' }],
   ])('is a copy under its name %s: it is not adopted', async (_, other) => {
     const { order } = await app();
-    await world.look();
-    const copy = world.there.world.snapshots.get(order.id);
+    await fixture.look();
+    const copy = fixture.there.state.snapshots.get(order.id);
     const tags = { ...tagsOf(copy), ...other };
     if (copy) copy.shape.TagList = Object.entries(tags).map(([Key, Value]) => ({ Key, Value: String(Value) }));
     await expect(untilDone()).rejects.toMatchObject({
       message: expect.stringContaining('has another snapshot with the name'),
     });
-    expect((await readCopyRecords(world.second, 'one'))['app']).toBeUndefined();
+    expect((await readCopyRecords(fixture.second, 'one'))['app']).toBeUndefined();
   });
 
   test.each(['DBInstanceIdentifier', 'SourceDBSnapshotIdentifier'] as const)(
     'is a copy under its name of another source (%s)',
     async (field) => {
       const { order } = await app();
-      await world.look();
-      const copy = world.there.world.snapshots.get(order.id);
+      await fixture.look();
+      const copy = fixture.there.state.snapshots.get(order.id);
       if (copy) copy.shape[field] = 'arn:aws:rds:eu-central-1:111111111111:snapshot:another';
       await expect(untilDone()).rejects.toMatchObject({
         message: expect.stringContaining('has another snapshot with the name'),
@@ -293,84 +293,84 @@ describe('what will not heal', () => {
 
   test('is a snapshot that was deleted before it was copied: it is named', async () => {
     const { reference } = await app();
-    world.here.world.snapshots.delete(reference.id);
+    fixture.here.state.snapshots.delete(reference.id);
     await fails(new RegExp(`${reference.id} was deleted before it was copied`));
   });
 
   test('is a snapshot that is not the one that was sealed', async () => {
-    const snapshot = world.here.world.snapshots.get((await app()).reference.id);
+    const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.TagList = [];
     await fails(/not the one that was sealed/);
-    expect(called(world.here, /^ModifyDBSnapshot/)).toEqual([]);
+    expect(called(fixture.here, /^ModifyDBSnapshot/)).toEqual([]);
   });
 
   test('is a key that the second account may not use: the remedy is its policy', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
-    const snapshot = world.here.world.snapshots.get((await app()).reference.id);
+    const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
-    world.here.world.closedKeys.add(own);
+    fixture.here.state.closedKeys.add(own);
     await fails(/KMSKeyNotAccessible/, /policy of the key/);
   });
 
   test('is the default key of RDS, which can be shared with nobody', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
-    const snapshot = world.here.world.snapshots.get((await app()).reference.id);
+    const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
-    world.here.world.defaultKeys.add(own);
+    fixture.here.state.defaultKeys.add(own);
     await fails(/default key/, /default key of RDS can never be shared/);
   });
 
   test('is a snapshot that is not encrypted', async () => {
-    world = createTwoAccounts();
-    await world.seal('one', null);
+    fixture = createTwoAccounts();
+    await fixture.seal('one', null);
     await expect(untilDone()).rejects.toMatchObject({ message: expect.stringContaining('is not encrypted') });
-    expect(called(world.there, /^Copy/)).toEqual([]);
+    expect(called(fixture.there, /^Copy/)).toEqual([]);
   });
 
   test('is a second account that is full: it is asked before anything is shared', async () => {
-    world.there.world.quota = 0;
-    await expect(world.look()).rejects.toMatchObject({
+    fixture.there.state.quota = 0;
+    await expect(fixture.look()).rejects.toMatchObject({
       message: expect.stringContaining('may have 0 manual snapshots'),
     });
     expect(begun()).toEqual([]);
-    expect(called(world.here, /^Modify/)).toEqual([]);
-    expect(world.failures).toHaveLength(2);
+    expect(called(fixture.here, /^Modify/)).toEqual([]);
+    expect(fixture.failures).toHaveLength(2);
   });
 
   test('is refused by IAM: the remedy is a deployment', async () => {
-    world.there.onCall(({ action }) =>
+    fixture.there.onCall(({ action }) =>
       action === 'CopyDBSnapshot' ? { code: 'AccessDenied', status: 403 } : undefined,
     );
     await fails(/AccessDenied/, /^Deploy both stacks/);
   });
 
   test('is a copy that is not there after 4 h; what stands still for 45 min is told before', async () => {
-    world.there.world.course = () => holdStatus('creating', 40);
+    fixture.there.state.course = () => holdStatus('creating', 40);
     for (const minutes of [0, 44, 2]) {
-      await world.look();
-      world.pass(minutes * 60);
+      await fixture.look();
+      fixture.pass(minutes * 60);
     }
-    expect(world.notes.filter(([what]) => what === 'a copy makes no progress')).toEqual([]);
-    await world.look();
-    expect(world.notes).toContainEqual([
+    expect(fixture.notes.filter(([what]) => what === 'a copy makes no progress')).toEqual([]);
+    await fixture.look();
+    expect(fixture.notes).toContainEqual([
       'a copy makes no progress',
       { node: 'toy-1', seq: 1, component: 'app', percent: 40, minutes: 46 },
     ]);
-    world.pass(4 * 3600);
-    await expect(world.look()).rejects.toMatchObject({ message: expect.stringMatching(/286 minutes after.*1 more/) });
+    fixture.pass(4 * 3600);
+    await expect(fixture.look()).rejects.toMatchObject({ message: expect.stringMatching(/286 minutes after.*1 more/) });
   });
 
   test('is a set that was sealed 16 h ago and is still without its copies, though they are on their way', async () => {
-    world.there.world.course = () => holdStatusThen(3 * 3600, 'creating', holdStatus('available'));
-    world.pass(16 * 3600);
-    expect(await world.look(0)).toMatchObject({ done: true, going: 2 });
-    world.pass(3600);
-    await expect(world.look(0)).rejects.toMatchObject({ message: expect.stringContaining('sealed 17 hours ago') });
+    fixture.there.state.course = () => holdStatusThen(3 * 3600, 'creating', holdStatus('available'));
+    fixture.pass(16 * 3600);
+    expect(await fixture.look(0)).toMatchObject({ done: true, going: 2 });
+    fixture.pass(3600);
+    await expect(fixture.look(0)).rejects.toMatchObject({ message: expect.stringContaining('sealed 17 hours ago') });
   });
 
   test('is not an RDS that does not answer: that is for the workflow to ask again', async () => {
-    world.here.onCall(() => ({ code: 'Throttling' }));
-    await expect(world.look()).rejects.toMatchObject({ name: 'RdsUnavailable' });
-    expect((await listSnapshotReferences(world.vault))[0]?.kmsKey).toBe(KEY);
+    fixture.here.onCall(() => ({ code: 'Throttling' }));
+    await expect(fixture.look()).rejects.toMatchObject({ name: 'RdsUnavailable' });
+    expect((await listSnapshotReferences(fixture.vault))[0]?.kmsKey).toBe(KEY);
   });
 });

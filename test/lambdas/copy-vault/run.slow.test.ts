@@ -31,7 +31,7 @@ afterEach(async () => {
 });
 
 /** Both vaults over HTTP, in one fake; artifacts are large, so that both ways are gone. */
-function world() {
+function fixture() {
   const at = { client, bucket: 'bucket', account: OWNER };
   const from = { ...at, prefix: 'first' };
   const to = { ...at, prefix: 'second', partSize: () => 16 };
@@ -66,7 +66,7 @@ const under = (prefix: string) =>
 
 describe('a turn of the copy', () => {
   test('that has the time for it gives the second vault everything, proven offline by the public key', async () => {
-    const { vault, second, turn, notes } = world();
+    const { vault, second, turn, notes } = fixture();
     await backUp(vault, 1, 2);
     const first = await turn();
     expect(under('second')).toEqual(under('first'));
@@ -82,7 +82,7 @@ describe('a turn of the copy', () => {
   });
 
   test('whose time is over finishes an object and says that it is not done; the turns after it are', async () => {
-    const { vault, second, turn } = world();
+    const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const all = Object.keys(under('first')).length;
     const turns = [];
@@ -96,7 +96,7 @@ describe('a turn of the copy', () => {
   });
 
   test('killed between any two calls that change something leaves whole sets only, and the next one ends the work', async () => {
-    const { vault, second, turn } = world();
+    const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     s3.log.length = 0;
     await turn();
@@ -119,7 +119,7 @@ describe('a turn of the copy', () => {
   });
 
   test('does not take over what is damaged, and fails by its name until it is mended', async () => {
-    const { vault, second, turn } = world();
+    const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const [key = ''] = [...s3.memory.objects.keys()].filter((each) => each.endsWith('/app.bin'));
     const sound = s3.memory.objects.get(key);
@@ -133,7 +133,7 @@ describe('a turn of the copy', () => {
   });
 
   test('never mixes two histories', async () => {
-    const { vault, second, turn } = world();
+    const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     await runToyBackup({ vault: second, keys: generateKeys(), now: () => day(1) }, toSlot(day(1)));
     const before = under('second');

@@ -8,8 +8,8 @@ import { type Member, MemberId } from '../../../src/core/members/members.ts';
 import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../../src/core/members/pages.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createDeployedDelivery } from '../../support/members/delivery-turns.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const bytes = (text: string) => Buffer.from(text);

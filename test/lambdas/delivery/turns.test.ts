@@ -177,17 +177,17 @@ describe('a turn goes on with what came while it was at work', () => {
 });
 
 describe('a turn where a chain is damaged', () => {
-  async function damagedWorld() {
-    const world = createDeployedDelivery();
-    await world.history.seal(bytes('a'));
-    for (let n = 0; n < 5; n++) await world.second.seal(bytes(String(n)));
-    await world.joinReadable('bank-a');
-    world.vault.objects.delete('chain/consortium/runs/slot-1/1/agreement.json');
-    return world;
+  async function damagedFixture() {
+    const fixture = createDeployedDelivery();
+    await fixture.history.seal(bytes('a'));
+    for (let n = 0; n < 5; n++) await fixture.second.seal(bytes(String(n)));
+    await fixture.joinReadable('bank-a');
+    fixture.vault.objects.delete('chain/consortium/runs/slot-1/1/agreement.json');
+    return fixture;
   }
 
   test('goes on turn after turn with the others while there is more, and fails by it in the end', async () => {
-    const { turn, held, shared, storeOf, later } = await damagedWorld();
+    const { turn, held, shared, storeOf, later } = await damagedFixture();
     storeOf('bank-a').onPut = () => later(20);
     let turns = 0;
     for (; turns < 9 && (await turn('bank-a', 60_000).catch(() => undefined))?.more === true; turns += 1);
@@ -198,13 +198,13 @@ describe('a turn where a chain is damaged', () => {
   });
 
   test('reads back what is there before it fails', async () => {
-    const { turn, storeOf } = await damagedWorld();
+    const { turn, storeOf } = await damagedFixture();
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
     expect(storeOf('bank-a').keysRead).not.toEqual([]);
   });
 
   test('comes to an end also where a turn has time for nothing, since nothing more is sound', async () => {
-    const { turn } = await damagedWorld();
+    const { turn } = await damagedFixture();
     await turn('bank-a').catch(() => {});
     await expect(turn('bank-a', 0)).rejects.toMatchObject({ kind: 'violation' });
   });

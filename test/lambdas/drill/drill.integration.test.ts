@@ -1,29 +1,29 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
-import { createDrillFixture, DRILL_SUBNET, type DrillFixture } from '../../support/drills/world.ts';
+import { createDrillFixture, DRILL_SUBNET, type DrillFixture } from '../../support/drills/fixture.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-let world: DrillFixture;
+let fixture: DrillFixture;
 beforeEach(async () => {
-  world = createDrillFixture();
-  await world.seal('2026-11-01T00:00:00Z');
+  fixture = createDrillFixture();
+  await fixture.seal('2026-11-01T00:00:00Z');
 });
 
-const outcomes = async () => (await world.newest())?.steps.map(({ name, outcome }) => `${name}: ${outcome}`);
+const outcomes = async () => (await fixture.newest())?.steps.map(({ name, outcome }) => `${name}: ${outcome}`);
 
 describe('a drill on AWS', () => {
   test('restores the newest set into the isolated network, checks it, records it, and leaves nothing', async () => {
-    await world.drill();
-    expect(await world.newest()).toMatchObject({ set: 'toy-1/1', outcome: 'passed', network: 'toy-net' });
+    await fixture.drill();
+    expect(await fixture.newest()).toMatchObject({ set: 'toy-1/1', outcome: 'passed', network: 'toy-net' });
     expect(await outcomes()).toEqual([
       'prove the set: passed',
       'restore the snapshots: passed',
       'read the databases: passed',
       'check positions and identity: passed',
     ]);
-    expect(world.left()).toEqual([]);
-    const restores = world.here.log.filter(({ action }) => action.startsWith('Restore'));
+    expect(fixture.left()).toEqual([]);
+    const restores = fixture.here.log.filter(({ action }) => action.startsWith('Restore'));
     expect(restores.map(({ params }) => params)).toEqual([
       expect.objectContaining({
         DBSubnetGroupName: DRILL_SUBNET.subnetGroup,
@@ -40,52 +40,52 @@ describe('a drill on AWS', () => {
   });
 
   test('keeps its set from retention', async () => {
-    await world.drill();
-    expect([...(await readActiveHolds(world.vault, 'toy-1', world.now())).keys()]).toEqual([1]);
-    world.days(1);
-    expect((await readActiveHolds(world.vault, 'toy-1', world.now())).size).toBe(0);
+    await fixture.drill();
+    expect([...(await readActiveHolds(fixture.vault, 'toy-1', fixture.now())).keys()]).toEqual([1]);
+    fixture.days(1);
+    expect((await readActiveHolds(fixture.vault, 'toy-1', fixture.now())).size).toBe(0);
   });
 
   test('measures how long the restore took', async () => {
-    await world.drill();
-    const record = await world.newest();
+    await fixture.drill();
+    const record = await fixture.newest();
     // An instance takes 600 s in the fake, and Aurora’s cluster 600 s more for its own instance.
     expect(record?.rtoMilliseconds).toBeGreaterThanOrEqual(1_200_000);
     expect(record?.rtoMilliseconds).toBeLessThan(2_000_000);
   });
 
   test('fails if what comes back violates the ledger’s laws', async () => {
-    Object.assign(world.heights, { app: 9 });
-    await world.drill();
-    const record = await world.newest();
+    Object.assign(fixture.heights, { app: 9 });
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'failed' });
     expect(record?.steps.at(-1)?.text).toContain('the app would know of what the ledger has forgotten');
-    expect(world.left()).toEqual([]);
+    expect(fixture.left()).toEqual([]);
   });
 
   test('fails if a snapshot is gone', async () => {
-    world.here.world.clusterSnapshots.clear();
-    await world.drill();
+    fixture.here.state.clusterSnapshots.clear();
+    await fixture.drill();
     expect(await outcomes()).toEqual(['prove the set: passed', 'restore the snapshots: failed']);
-    expect(world.left()).toEqual([]);
+    expect(fixture.left()).toEqual([]);
   });
 
   test('is unknown if a restored database cannot be read', async () => {
-    delete world.heights['ledger'];
-    await world.drill();
-    expect(await world.newest()).toMatchObject({ outcome: 'unknown' });
-    expect(world.left()).toEqual([]);
+    delete fixture.heights['ledger'];
+    await fixture.drill();
+    expect(await fixture.newest()).toMatchObject({ outcome: 'unknown' });
+    expect(fixture.left()).toEqual([]);
   });
 });
 
 describe('after a failure', () => {
   test.each(['drillBegin', 'drillRestore', 'drillCheck'])('of %s nothing is left', async (name) => {
-    const step = world.steps[name];
+    const step = fixture.steps[name];
     if (step === undefined) throw new Error(`there is no step ${name}`);
     let calls = 0;
     // The second call of the restore, so that copies exist.
     const due = name === 'drillRestore' ? 2 : 1;
-    world.steps[name] = {
+    fixture.steps[name] = {
       ...step,
       run: async (input, signal) => {
         calls += 1;
@@ -93,21 +93,21 @@ describe('after a failure', () => {
         return step.run(input, signal);
       },
     };
-    await world.drill().catch(() => undefined);
+    await fixture.drill().catch(() => undefined);
     expect(calls).toBeGreaterThanOrEqual(due);
-    expect(world.left()).toEqual([]);
+    expect(fixture.left()).toEqual([]);
   });
 
   test('of the restore the record says why', async () => {
-    world.here.onCall(({ action }) => (action.startsWith('Restore') ? { code: 'InstanceQuotaExceeded' } : undefined));
-    await world.drill();
-    const record = await world.newest();
+    fixture.here.onCall(({ action }) => (action.startsWith('Restore') ? { code: 'InstanceQuotaExceeded' } : undefined));
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'unknown' });
     expect(record?.steps.at(-1)?.text).toContain('InstanceQuotaExceeded');
   });
 
   test('a run that was stopped anywhere leaves nothing beyond the next run, of its node or of another one', async () => {
-    const { steps } = world;
+    const { steps } = fixture;
     const working = { ...steps };
     let leaving = 0;
     for (let last = 1, ended = false; !ended; last += 1) {
@@ -120,35 +120,35 @@ describe('after a failure', () => {
         };
         steps[name] = { ...step, run };
       }
-      ended = await world.drill('person').then(
+      ended = await fixture.drill('person').then(
         () => true,
         () => false,
       );
-      if (world.left().length > 0) leaving += 1;
+      if (fixture.left().length > 0) leaving += 1;
       Object.assign(steps, working);
-      world.days(1);
-      await world.drill('schedule', last % 2 === 0 ? 'toy-1' : 'toy-2');
-      expect([last, world.left()]).toEqual([last, []]);
+      fixture.days(1);
+      await fixture.drill('schedule', last % 2 === 0 ? 'toy-1' : 'toy-2');
+      expect([last, fixture.left()]).toEqual([last, []]);
     }
     expect(leaving).toBeGreaterThan(5);
   });
 
   test('of the deletion, as after a stopped run, the next run removes what is left, although no drill is due', async () => {
-    const clean = world.steps['drillClean'];
+    const clean = fixture.steps['drillClean'];
     if (clean === undefined) throw new Error('there is no such step');
     const stopped = async (input: never, signal: AbortSignal) => {
-      if (world.left().length > 0) throw new Error('stopped');
+      if (fixture.left().length > 0) throw new Error('stopped');
       return clean.run(input, signal);
     };
-    world.steps['drillClean'] = { ...clean, run: stopped };
-    await expect(world.drill()).rejects.toThrow('stopped');
-    expect(world.left()).toHaveLength(3);
-    world.steps['drillClean'] = clean;
-    world.days(1);
-    const before = await world.newest();
-    await world.drill();
-    expect(world.left()).toEqual([]);
-    expect(await world.newest()).toEqual(before);
+    fixture.steps['drillClean'] = { ...clean, run: stopped };
+    await expect(fixture.drill()).rejects.toThrow('stopped');
+    expect(fixture.left()).toHaveLength(3);
+    fixture.steps['drillClean'] = clean;
+    fixture.days(1);
+    const before = await fixture.newest();
+    await fixture.drill();
+    expect(fixture.left()).toEqual([]);
+    expect(await fixture.newest()).toEqual(before);
   });
 });
 
@@ -182,16 +182,16 @@ describe('a schedule', () => {
 });
 
 test('a second drill of the node is refused, and the first one keeps its copies', async () => {
-  world.running('first', 'toy-1');
-  world.days(0.01);
-  await expect(world.drill('person')).rejects.toMatchObject({
+  fixture.running('first', 'toy-1');
+  fixture.days(0.01);
+  await expect(fixture.drill('person')).rejects.toMatchObject({
     name: 'DrillRunning',
     message: expect.stringContaining('first'),
   });
-  expect(world.here.log.filter(({ action }) => action.startsWith('Delete'))).toEqual([]);
-  world.running('first', 'another-node');
-  await world.drill('person');
-  expect(await world.newest()).toMatchObject({ outcome: 'passed' });
+  expect(fixture.here.log.filter(({ action }) => action.startsWith('Delete'))).toEqual([]);
+  fixture.running('first', 'another-node');
+  await fixture.drill('person');
+  expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
 });
 
 test('a drill that began before a deployment brought the opening of files goes on', async () => {
@@ -202,10 +202,10 @@ test('a drill that began before a deployment brought the opening of files goes o
   States['Is a drill wanted?'].Choices[0].Next = States[opening].Next;
   delete States[opening];
   delete States['Check and record'].Parameters['opened.$'];
-  const { drillOpen: _, ...steps } = world.steps;
-  world.running('earlier', 'toy-1');
+  const { drillOpen: _, ...steps } = fixture.steps;
+  fixture.running('earlier', 'toy-1');
   const asked = { asked: { node: 'toy-1', by: 'schedule' } };
   await createLocalWorkflowRuntime({ definition, steps }).run(asked, { executionId: 'earlier' });
-  expect(await world.newest()).toMatchObject({ outcome: 'passed' });
-  expect(world.left()).toEqual([]);
+  expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
+  expect(fixture.left()).toEqual([]);
 });

@@ -3,24 +3,24 @@ import type { ByteFilter } from '../../../src/core/ports.ts';
 import { findFirstWorstOrLastStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
-import { createDrillFixture, type DrillFixture } from '../../support/drills/world.ts';
+import { createDrillFixture, type DrillFixture } from '../../support/drills/fixture.ts';
 import { healthy, whole } from '../../support/sets/toy-sets.ts';
 
 const ledger = { ...healthy.ledger, identity: 'toy' } as Reading;
 
 /** A node whose identities are a file in the vault, and its databases too if `dumps`. */
-async function worldWith({ dumps = false, opens = true, identities = whole.identities, minutes = 0 } = {}) {
+async function createFixtureWith({ dumps = false, opens = true, identities = whole.identities, minutes = 0 } = {}) {
   const kms = createBackupKmsMock();
   /** Each piece takes so many minutes. */
   const decrypt: ByteFilter = async function* (source) {
     for await (const bytes of kms.decrypt(source)) {
-      world.days(minutes / 1440);
+      fixture.days(minutes / 1440);
       yield bytes;
     }
   };
-  const world: DrillFixture = createDrillFixture(opens ? { decrypt } : {});
-  await sealWithFiles(world, { identities, ...(dumps && { app: healthy.app, ledger }) }, kms.encryption);
-  return { ...world, kms: kms.state };
+  const fixture: DrillFixture = createDrillFixture(opens ? { decrypt } : {});
+  await sealWithFiles(fixture, { identities, ...(dumps && { app: healthy.app, ledger }) }, kms.encryption);
+  return { ...fixture, kms: kms.state };
 }
 
 const fileOf = async ({ vault }: DrillFixture, component: string) => {
@@ -34,17 +34,17 @@ const replace = ({ vault: { objects } }: DrillFixture, key: string, bytes: Buffe
   bytes === undefined ? objects.delete(key) : objects.set(key, bytes);
 
 /** The step of a component's files in the newest record. */
-const stepOf = async (world: DrillFixture, component: string) =>
-  (await world.newest())?.steps.find(({ name }) => name === `open ${component}`);
+const stepOf = async (fixture: DrillFixture, component: string) =>
+  (await fixture.newest())?.steps.find(({ name }) => name === `open ${component}`);
 
 describe('a drill on AWS that may decrypt', () => {
   test('opens the identities beside the restored databases', async () => {
-    const world = await worldWith();
-    await world.drill();
-    const record = await world.newest();
+    const fixture = await createFixtureWith();
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'passed' });
     expect(record && listUnopenedComponents(record)).toEqual([]);
-    expect(await stepOf(world, 'identities')).toMatchObject({ outcome: 'passed' });
+    expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'passed' });
   });
 
   test('fails if the identities are cut, changed or missing', async () => {
@@ -54,21 +54,21 @@ describe('a drill on AWS that may decrypt', () => {
       missing: () => undefined,
     };
     for (const [how, spoilt] of Object.entries(spoil)) {
-      const world = await worldWith();
-      const { key, bytes } = await fileOf(world, 'identities');
-      replace(world, key, spoilt(bytes));
-      await world.drill();
-      expect([how, (await world.newest())?.outcome]).toEqual([how, 'failed']);
-      expect(await stepOf(world, 'identities')).toMatchObject({ outcome: 'failed' });
-      expect(world.left()).toEqual([]);
+      const fixture = await createFixtureWith();
+      const { key, bytes } = await fileOf(fixture, 'identities');
+      replace(fixture, key, spoilt(bytes));
+      await fixture.drill();
+      expect([how, (await fixture.newest())?.outcome]).toEqual([how, 'failed']);
+      expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'failed' });
+      expect(fixture.left()).toEqual([]);
     }
   });
 
   test('fails if these are not the identities of the restored database', async () => {
     const identities: Reading = { status: 'known', role: 'identities', identity: 'another', counters: [] };
-    const world = await worldWith({ identities });
-    await world.drill();
-    const record = await world.newest();
+    const fixture = await createFixtureWith({ identities });
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'failed' });
     expect(record?.steps.map(({ text }) => text).join()).toContain('ledger belongs to toy, but identities to another');
   });
@@ -78,28 +78,28 @@ describe('a drill on AWS that may decrypt', () => {
     ['DisabledException', 'failed', 'nobody can decrypt it'],
     ['AccessDeniedException', 'unknown', 'not opened: KmsKeyUnusable'],
   ])('after %s of KMS has %s', async (refusal, outcome, text) => {
-    const world = await worldWith();
-    world.kms.refusal = refusal;
-    await world.drill();
-    expect(await world.newest()).toMatchObject({ outcome });
-    expect(await stepOf(world, 'identities')).toMatchObject({ outcome, text: expect.stringContaining(text) });
+    const fixture = await createFixtureWith();
+    fixture.kms.refusal = refusal;
+    await fixture.drill();
+    expect(await fixture.newest()).toMatchObject({ outcome });
+    expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome, text: expect.stringContaining(text) });
   });
 
   test('opens a set without snapshots, and does not say that it has restored it', async () => {
-    const world = await worldWith({ dumps: true });
-    await world.drill();
-    const record = await world.newest();
+    const fixture = await createFixtureWith({ dumps: true });
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'passed', rtoMilliseconds: 0 });
     const steps = ['prove the set', 'check positions and identity', 'open app', 'open ledger', 'open identities'];
     expect(record?.steps.map(({ name }) => name).toSorted()).toEqual(steps.toSorted());
-    expect(world.here.log.filter(({ action }) => action.startsWith('Restore'))).toEqual([]);
+    expect(fixture.here.log.filter(({ action }) => action.startsWith('Restore'))).toEqual([]);
   });
 
   test('names the fault, and not what it could not open either', async () => {
     const kms = createBackupKmsMock();
-    const world = createDrillFixture({ decrypt: kms.decrypt });
-    await sealWithFiles(world, { ...whole, app: healthy.app }, kms.encryption);
-    const step = world.steps['drillOpen'];
+    const fixture = createDrillFixture({ decrypt: kms.decrypt });
+    await sealWithFiles(fixture, { ...whole, app: healthy.app }, kms.encryption);
+    const step = fixture.steps['drillOpen'];
     if (step === undefined) throw new Error('there is no such step');
     const ends = {
       app: { outcome: 'unopened', text: 'too large' },
@@ -109,9 +109,9 @@ describe('a drill on AWS that may decrypt', () => {
       ...ends[component],
       milliseconds: 1,
     });
-    world.steps['drillOpen'] = { ...step, run };
-    await world.drill();
-    const record = await world.newest();
+    fixture.steps['drillOpen'] = { ...step, run };
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'unknown' });
     expect(findFirstWorstOrLastStep(record?.steps ?? [])).toMatchObject({
       name: 'open identities',
@@ -120,37 +120,37 @@ describe('a drill on AWS that may decrypt', () => {
   });
 
   test('ends a file that takes longer than a Lambda may run, and names it', async () => {
-    const world = await worldWith({ minutes: 14 });
-    await world.drill();
-    expect(await world.newest()).toMatchObject({ outcome: 'passed' });
+    const fixture = await createFixtureWith({ minutes: 14 });
+    await fixture.drill();
+    expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
     const text = expect.stringMatching(/^not opened: only .* could be read in 13 minutes/);
-    expect(await stepOf(world, 'identities')).toMatchObject({ outcome: 'unknown', text });
+    expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'unknown', text });
   });
 });
 
 describe('a drill on AWS that may not decrypt', () => {
   test('passes, and names what it has not opened', async () => {
-    const world = await worldWith({ opens: false });
-    await world.drill();
-    const record = await world.newest();
+    const fixture = await createFixtureWith({ opens: false });
+    await fixture.drill();
+    const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'passed' });
     expect(record && listUnopenedComponents(record)).toEqual(['identities']);
     const text = expect.stringContaining('`open: true`');
-    expect(await stepOf(world, 'identities')).toMatchObject({ outcome: 'unknown', text });
+    expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'unknown', text });
   });
 
   test('fails all the same if the stored bytes are not those that were sealed', async () => {
-    const world = await worldWith({ opens: false });
-    const { key, bytes } = await fileOf(world, 'identities');
-    replace(world, key, bytes.subarray(0, -5));
-    await world.drill();
-    expect(await world.newest()).toMatchObject({ outcome: 'failed' });
+    const fixture = await createFixtureWith({ opens: false });
+    const { key, bytes } = await fileOf(fixture, 'identities');
+    replace(fixture, key, bytes.subarray(0, -5));
+    await fixture.drill();
+    expect(await fixture.newest()).toMatchObject({ outcome: 'failed' });
   });
 
   test('has nothing to do for a set without snapshots', async () => {
-    const world = await worldWith({ opens: false, dumps: true });
-    await world.drill();
-    expect(await world.newest()).toBeUndefined();
-    await expect(world.drill('person')).rejects.toMatchObject({ name: 'NothingToDrill' });
+    const fixture = await createFixtureWith({ opens: false, dumps: true });
+    await fixture.drill();
+    expect(await fixture.newest()).toBeUndefined();
+    await expect(fixture.drill('person')).rejects.toMatchObject({ name: 'NothingToDrill' });
   });
 });

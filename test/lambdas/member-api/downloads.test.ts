@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { putSigned } from '../../../src/vault/documents.ts';
-import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
+import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-fixture.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const sha256 = (bytes: Uint8Array | string) => createHash('sha256').update(bytes).digest('hex');
@@ -11,37 +11,37 @@ describe('the history of a chain, to the operator', () => {
   const download = (seq: number | string, key: string) =>
     `${listing}/download?seq=${seq}&key=${encodeURIComponent(key)}`;
   const sealed = async () => {
-    const world = createApiFixture();
-    const history = new ToyHistory(world.vault);
+    const fixture = createApiFixture();
+    const history = new ToyHistory(fixture.vault);
     await history.seal(Buffer.from('blocks'), Buffer.from('more'));
     await history.seal(Buffer.from('newer'));
-    await new ToyHistory(world.vault, undefined, 'another').seal(Buffer.from('of another'));
-    return world;
+    await new ToyHistory(fixture.vault, undefined, 'another').seal(Buffer.from('of another'));
+    return fixture;
   };
 
   test('is the same listing as a member’s, also of a chain that the configuration no longer has, or before its first run', async () => {
-    const world = await sealed();
-    const all = (await world.call(OPERATOR, 'GET', listing)).json;
-    expect(all).toEqual((await world.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium')).json);
-    const { json } = await world.call(OPERATOR, 'GET', `${listing}?after=1`);
+    const fixture = await sealed();
+    const all = (await fixture.call(OPERATOR, 'GET', listing)).json;
+    expect(all).toEqual((await fixture.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium')).json);
+    const { json } = await fixture.call(OPERATOR, 'GET', `${listing}?after=1`);
     expect(json).toMatchObject({ manifests: [{ seq: 2 }], next: null });
-    expect((await world.call(OPERATOR, 'GET', '/nodes/another/history')).json.manifests).toHaveLength(1);
+    expect((await fixture.call(OPERATOR, 'GET', '/nodes/another/history')).json.manifests).toHaveLength(1);
     expect((await createApiFixture().call(OPERATOR, 'GET', listing)).json).toEqual({
       node: 'consortium',
       manifests: [],
       next: null,
     });
-    expect(await world.call(OPERATOR, 'GET', '/nodes/third/history')).toMatchObject({
+    expect(await fixture.call(OPERATOR, 'GET', '/nodes/third/history')).toMatchObject({
       status: 404,
       json: { error: { name: 'NoSuchNode' } },
     });
   });
 
   test('is downloaded, each object that a manifest lists, with its size and digest beside the URL', async () => {
-    const world = await sealed();
-    const { json } = await world.call(OPERATOR, 'GET', listing);
+    const fixture = await sealed();
+    const { json } = await fixture.call(OPERATOR, 'GET', listing);
     const { key, size, sha256: digest } = json.manifests[0].files[1];
-    expect(await world.call(OPERATOR, 'GET', download(1, key))).toEqual({
+    expect(await fixture.call(OPERATOR, 'GET', download(1, key))).toEqual({
       status: 200,
       json: {
         key,
@@ -51,13 +51,13 @@ describe('the history of a chain, to the operator', () => {
         expiresAt: '2026-11-01T00:15:00.000Z',
       },
     });
-    const keys = [...world.vault.objects.keys()].filter((each) => each.startsWith('chain/consortium/'));
-    const asked = keys.flatMap((each) => [1, 2].map((seq) => world.call(OPERATOR, 'GET', download(seq, each))));
+    const keys = [...fixture.vault.objects.keys()].filter((each) => each.startsWith('chain/consortium/'));
+    const asked = keys.flatMap((each) => [1, 2].map((seq) => fixture.call(OPERATOR, 'GET', download(seq, each))));
     const found = (await Promise.all(asked)).filter(({ status }) => status === 200);
     // Each of them once: under the manifest that lists it.
     expect(found.map((each) => each.json)).toMatchObject(
       keys.map((each) => {
-        const bytes = world.vault.objects.get(each) ?? Buffer.from('');
+        const bytes = fixture.vault.objects.get(each) ?? Buffer.from('');
         return { key: each, size: bytes.length, sha256: sha256(bytes) };
       }),
     );
@@ -75,25 +75,25 @@ describe('the history of a chain, to the operator', () => {
     ['of its folder', 'chain/consortium/'],
     ['that is no name', '\0'],
   ])('has nothing to download %s', async (_what, key) => {
-    const world = await sealed();
+    const fixture = await sealed();
     for (const path of ['sets/validator-1/runs/slot-1/1/participant', 'keys/a.pem', 'chain/consortium/x-block-9-9.rlp'])
-      world.vault.objects.set(path, Buffer.from('private'));
-    const { status, json } = await world.call(OPERATOR, 'GET', download(1, key));
+      fixture.vault.objects.set(path, Buffer.from('private'));
+    const { status, json } = await fixture.call(OPERATOR, 'GET', download(1, key));
     expect({ status, name: json.error.name }).toEqual({ status: 404, name: 'NoSuchFile' });
-    expect(world.failures).toEqual([]);
+    expect(fixture.failures).toEqual([]);
   });
 
   test('has nothing to download of what a manifest cites elsewhere', async () => {
-    const world = await sealed();
+    const fixture = await sealed();
     const key = 'chain/consortium/manifests/00000003.json';
-    const second = Buffer.from(world.vault.objects.get('chain/consortium/manifests/00000002.json') ?? '');
+    const second = Buffer.from(fixture.vault.objects.get('chain/consortium/manifests/00000002.json') ?? '');
     const manifest = JSON.parse(second.toString());
     const cited = { key: 'sets/validator-1/runs/slot-1/1/receipts/participant.end.json', sha256: sha256('private') };
-    world.vault.objects.set(cited.key, Buffer.from('private'));
+    fixture.vault.objects.set(cited.key, Buffer.from('private'));
     const forged = { ...manifest, seq: 3, agreement: cited, records: [cited] };
-    await putSigned(world.vault, unprovenSigner, key, forged);
-    expect(await world.call(OPERATOR, 'GET', download(3, key))).toMatchObject({ status: 200 });
-    expect(await world.call(OPERATOR, 'GET', download(3, cited.key))).toMatchObject({ status: 404 });
+    await putSigned(fixture.vault, unprovenSigner, key, forged);
+    expect(await fixture.call(OPERATOR, 'GET', download(3, key))).toMatchObject({ status: 200 });
+    expect(await fixture.call(OPERATOR, 'GET', download(3, cited.key))).toMatchObject({ status: 404 });
   });
 
   test('that is not as it was sealed has no URL, and the log has why', async () => {
@@ -104,12 +104,12 @@ describe('the history of a chain, to the operator', () => {
       { key: 'chain/consortium/runs/slot-1/1/agreement.json', bytes: Buffer.from('{}') },
       { key: 'chain/consortium/manifests/00000001.json', bytes: Buffer.from('{}') },
     ]) {
-      const world = await sealed();
-      if (spoil.bytes === undefined) world.vault.objects.delete(spoil.key);
-      else world.vault.objects.set(spoil.key, spoil.bytes);
-      const { status, json } = await world.call(OPERATOR, 'GET', download(1, spoil.key));
+      const fixture = await sealed();
+      if (spoil.bytes === undefined) fixture.vault.objects.delete(spoil.key);
+      else fixture.vault.objects.set(spoil.key, spoil.bytes);
+      const { status, json } = await fixture.call(OPERATOR, 'GET', download(1, spoil.key));
       expect({ status, name: json.error?.name }).toEqual({ status: 500, name: 'NotAnswered' });
-      expect(world.failures).toHaveLength(1);
+      expect(fixture.failures).toHaveLength(1);
     }
   });
 
@@ -124,9 +124,9 @@ describe('the history of a chain, to the operator', () => {
   test.each([listing, download(1, 'chain/consortium/slot-1-block-0-0.rlp')])(
     'is no business of a member, a stranger or who has not signed: %s',
     async (url) => {
-      const world = await sealed();
+      const fixture = await sealed();
       for (const who of [BANK_A, STRANGER, undefined]) {
-        const { status, json } = await world.call(who, 'GET', url);
+        const { status, json } = await fixture.call(who, 'GET', url);
         expect({ status, name: json.error.name }).toEqual({
           status: 403,
           name: who === undefined ? 'CallerUnknown' : 'OperatorOnly',

@@ -1,52 +1,52 @@
 import { describe, expect, test } from '@jest/globals';
 import { updateMember } from '../../../src/vault/members/members.ts';
-import { BANK_A, createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../support/members/api-world.ts';
+import { BANK_A, createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../support/members/api-fixture.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 const put = '/members/bank-a/destination';
 const one = '/members/bank-a';
 
 describe('a member that leaves', () => {
-  const leave = (world: ReturnType<typeof createApiFixture>) => world.call(BANK_A, 'DELETE', put);
+  const leave = (fixture: ReturnType<typeof createApiFixture>) => fixture.call(BANK_A, 'DELETE', put);
   const joined = async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
-    return world;
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
+    return fixture;
   };
 
   test('is no target any more, keeps its destination in the registry, and leaves once', async () => {
-    const world = await joined();
-    const left = await leave(world);
+    const fixture = await joined();
+    const left = await leave(fixture);
     expect(left).toMatchObject({ status: 200, json: { state: 'left', environmentBackupTarget: false, n: 4 } });
     expect(left.json).toMatchObject({ destination: BUCKET, checkWanted: false });
-    const started = world.started.length;
-    expect(await leave(world)).toEqual(left);
-    expect(world.started).toHaveLength(started);
-    expect((await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true })).json.error.name).toBe(
+    const started = fixture.started.length;
+    expect(await leave(fixture)).toEqual(left);
+    expect(fixture.started).toHaveLength(started);
+    expect((await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true })).json.error.name).toBe(
       'MemberActRefused',
     );
   });
 
   test('comes back by registering again, from the beginning, as often a day as anybody registers', async () => {
-    const world = await joined();
-    await leave(world);
-    const back = await world.call(BANK_A, 'PUT', put, BUCKET);
+    const fixture = await joined();
+    await leave(fixture);
+    const back = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect(back.json).toMatchObject({ state: 'invited', environmentBackupTarget: false, checkWanted: true });
     const statuses = [];
     for (let n = 0; n < 9; n++) {
-      expect((await leave(world)).status).toBe(200);
-      statuses.push((await world.call(BANK_A, 'PUT', put, BUCKET)).status);
+      expect((await leave(fixture)).status).toBe(200);
+      statuses.push((await fixture.call(BANK_A, 'PUT', put, BUCKET)).status);
     }
     expect(statuses).toEqual([...Array.from({ length: 8 }, () => 200), 429]);
   });
 
   test('can do so also where it has changed its mind all day', async () => {
-    const world = await joined();
-    for (let n = 0; n < 200; n++) await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 });
-    expect((await world.call(BANK_A, 'PATCH', one, { chains: ['consortium'] })).status).toBe(429);
-    expect((await leave(world)).json.state).toBe('left');
+    const fixture = await joined();
+    for (let n = 0; n < 200; n++) await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 });
+    expect((await fixture.call(BANK_A, 'PATCH', one, { chains: ['consortium'] })).status).toBe(429);
+    expect((await leave(fixture)).json.state).toBe('left');
   });
 
   test('gets around nothing that the operator has spoken, before it or after', async () => {
@@ -72,22 +72,22 @@ describe('a member that leaves', () => {
 
 describe('a member that the operator has taken out', () => {
   const takenOut = async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember({ ...getOperatorRegistry(world), by: 'root@vault-host' }, 'bank-a', { what: 'leave' });
-    return world;
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await updateMember({ ...getOperatorRegistry(fixture), by: 'root@vault-host' }, 'bank-a', { what: 'leave' });
+    return fixture;
   };
 
   test('reads no history from then on, and is not told how far the chains are', async () => {
-    const world = await takenOut();
+    const fixture = await takenOut();
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
-    expect(await world.call(BANK_A, 'GET', `${one}/history`)).toMatchObject(refused);
-    expect((await world.call(BANK_A, 'GET', one)).json).toMatchObject({ state: 'left', behind: [], progress: null });
+    expect(await fixture.call(BANK_A, 'GET', `${one}/history`)).toMatchObject(refused);
+    expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ state: 'left', behind: [], progress: null });
   });
 
   test('is not shown who acted on which machine', async () => {
-    const world = await takenOut();
-    expect(JSON.stringify(await world.call(BANK_A, 'GET', one))).not.toContain('vault-host');
+    const fixture = await takenOut();
+    expect(JSON.stringify(await fixture.call(BANK_A, 'GET', one))).not.toContain('vault-host');
     const suspended = createApiFixture();
     await suspended.call(BANK_A, 'PUT', put, BUCKET);
     const fault = { name: 'SUSPENDED', message: 'suspended by root@vault-host', remedy: 'r' };

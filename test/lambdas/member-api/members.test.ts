@@ -8,7 +8,7 @@ import {
   OPERATOR,
   PASSED_CHECK,
   STRANGER,
-} from '../../support/members/api-world.ts';
+} from '../../support/members/api-fixture.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 const put = '/members/bank-a/destination';
@@ -16,8 +16,8 @@ const one = '/members/bank-a';
 
 describe('a member that registers itself', () => {
   test('names a bucket, and the account is the one that AWS attests; it gets nothing before it says so', async () => {
-    const world = createApiFixture();
-    const { status, json } = await world.call(BANK_A, 'PUT', put, BUCKET);
+    const fixture = createApiFixture();
+    const { status, json } = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect({ status, json }).toMatchObject({
       status: 200,
       json: {
@@ -28,53 +28,55 @@ describe('a member that registers itself', () => {
         by: 'arn:aws:sts::222222222222:assumed-role/ledger-ops/ann',
       },
     });
-    expect((await world.call(BANK_A, 'GET', one)).json).toMatchObject({ ...json, totals: { files: 0 }, behind: [] });
+    expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ ...json, totals: { files: 0 }, behind: [] });
   });
 
   test('says again what it has said, and nothing is registered anew', async () => {
-    const world = createApiFixture();
-    const first = await world.call(BANK_A, 'PUT', put, BUCKET);
-    expect(await world.call(BANK_A, 'PUT', put, BUCKET)).toEqual(first);
-    expect((await world.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
+    const fixture = createApiFixture();
+    const first = await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    expect(await fixture.call(BANK_A, 'PUT', put, BUCKET)).toEqual(first);
+    expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
   });
 
   test('is registered anew where it asks to be filled again, so often a day as any other', async () => {
-    const world = createApiFixture();
-    const { json } = await world.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    const again = () => world.call(BANK_A, 'PUT', put, { ...BUCKET, again: true });
+    const fixture = createApiFixture();
+    const { json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    const again = () => fixture.call(BANK_A, 'PUT', put, { ...BUCKET, again: true });
     expect((await again()).json).toMatchObject({ n: 3, destination: json.destination, check: null, checkWanted: true });
-    expect((await readMemberVersions(world.vault, 'bank-a')).map(({ value }) => value.since)).toEqual([1, 1, 3]);
+    expect((await readMemberVersions(fixture.vault, 'bank-a')).map(({ value }) => value.since)).toEqual([1, 1, 3]);
     for (let n = 2; n < 10; n++) expect((await again()).status).toBe(200);
     expect(await again()).toMatchObject({ status: 429, json: { error: { name: 'TooManyActs' } } });
   });
 
   test('twice at once ends with two versions, one after the other, and one of the two buckets', async () => {
-    const world = createApiFixture();
-    const asked = ['one', 'two'].map((bucket) => world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-${bucket}` }));
+    const fixture = createApiFixture();
+    const asked = ['one', 'two'].map((bucket) =>
+      fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-${bucket}` }),
+    );
     expect((await Promise.all(asked)).map(({ status }) => status)).toEqual([200, 200]);
-    const versions = await readMemberVersions(world.vault, 'bank-a');
+    const versions = await readMemberVersions(fixture.vault, 'bank-a');
     expect(versions.map(({ value }) => value.n)).toEqual([1, 2]);
     expect(versions[1]?.value.previous).toBe(versions[0]?.sha256);
   });
 
   test('in a loop is refused for the day, and for no other member', async () => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     const statuses = [];
     for (let n = 0; n < 11; n++)
-      statuses.push((await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-bucket-${n}` })).status);
+      statuses.push((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-bucket-${n}` })).status);
     expect(statuses).toEqual([...Array.from({ length: 10 }, () => 200), 429]);
-    expect((await world.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET)).status).toBe(200);
-    world.later(86_401);
-    expect((await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'a-bucket-12' })).status).toBe(200);
+    expect((await fixture.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET)).status).toBe(200);
+    fixture.later(86_401);
+    expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'a-bucket-12' })).status).toBe(200);
   });
 
   test('that changes its mind all day is refused, too', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const statuses = [];
     for (let n = 0; n < 200; n++)
-      statuses.push((await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 })).status);
+      statuses.push((await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 })).status);
     expect(statuses.slice(-2)).toEqual([200, 429]);
   });
 
@@ -88,10 +90,10 @@ describe('a member that registers itself', () => {
     ['a Region that is none', { region: 'evil.example.com/' }],
     ['a key by its alias', { kmsKey: 'arn:aws:kms:eu-west-1:222222222222:alias/mine' }],
   ])('cannot name %s', async (_what, field) => {
-    const world = createApiFixture();
-    const { status, json } = await world.call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
+    const fixture = createApiFixture();
+    const { status, json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, name: json.error.name }).toEqual({ status: 400, name: 'RequestInvalid' });
-    expect(world.vault.objects.size).toBe(0);
+    expect(fixture.vault.objects.size).toBe(0);
   });
 
   test.each([
@@ -115,39 +117,39 @@ describe('a member that registers itself', () => {
 
 describe('a member that changes its entry', () => {
   test('is a target, pauses, goes on, and chooses chains', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    const patched = async (body: object) => (await world.call(BANK_A, 'PATCH', one, body)).json;
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    const patched = async (body: object) => (await fixture.call(BANK_A, 'PATCH', one, body)).json;
     expect(await patched({ environmentBackupTarget: true })).toMatchObject({ state: 'active', chains: null });
     expect(await patched({ environmentBackupTarget: false })).toMatchObject({ state: 'checked', targetSince: null });
     expect(await patched({ environmentBackupTarget: true, chains: ['consortium'] })).toMatchObject({
       state: 'active',
       chains: ['consortium'],
     });
-    expect((await world.call(BANK_A, 'PATCH', one, { chains: ['another'] })).json.error.name).toBe('NoSuchChain');
+    expect((await fixture.call(BANK_A, 'PATCH', one, { chains: ['another'] })).json.error.name).toBe('NoSuchChain');
     expect(await patched({ chains: null })).toMatchObject({ state: 'active', chains: null });
   });
 
   test('takes chain files or none, and what it says of neither stays as it is', async () => {
-    const world = createApiFixture();
-    expect((await world.call(BANK_A, 'PUT', put, BUCKET)).json.chainFiles).toBe(true);
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    const patched = async (body: object) => (await world.call(BANK_A, 'PATCH', one, body)).json;
+    const fixture = createApiFixture();
+    expect((await fixture.call(BANK_A, 'PUT', put, BUCKET)).json.chainFiles).toBe(true);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    const patched = async (body: object) => (await fixture.call(BANK_A, 'PATCH', one, body)).json;
     const without = await patched({ environmentBackupTarget: true, chainFiles: false });
     expect(without).toMatchObject({ state: 'active', chainFiles: false });
-    world.later(60);
+    fixture.later(60);
     expect(await patched({ chains: null })).toMatchObject({ n: without.n, chainFiles: false });
-    expect((await world.call(BANK_A, 'GET', one)).json).toMatchObject({ chainFiles: false });
-    expect((await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' })).json.chainFiles).toBe(false);
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
+    expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ chainFiles: false });
+    expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' })).json.chainFiles).toBe(false);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
     await patched({ environmentBackupTarget: true });
-    world.later(60);
-    const started = world.started.length;
+    fixture.later(60);
+    const started = fixture.started.length;
     const again = await patched({ chainFiles: true });
     // What it missed is a backfill, as it was when it became a target.
     expect(again).toMatchObject({ chainFiles: true, targetSince: '2026-11-01T00:02:00.000Z' });
-    expect(world.started).toHaveLength(started + 1);
+    expect(fixture.started).toHaveLength(started + 1);
     expect(await patched({ chainFiles: true })).toMatchObject({ n: again.n });
   });
 
@@ -160,63 +162,63 @@ describe('a member that changes its entry', () => {
     { environmentBackupTarget: 'yes' },
     { chains: ['..'] },
   ])('is refused for %j', async (body) => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    expect((await world.call(BANK_A, 'PATCH', one, body)).status).toBe(400);
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    expect((await fixture.call(BANK_A, 'PATCH', one, body)).status).toBe(400);
   });
 
   test('asks for a check, once; it is wanted until it was made', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    const before = (await world.call(BANK_A, 'GET', one)).json;
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    const before = (await fixture.call(BANK_A, 'GET', one)).json;
     expect(before.checkWanted).toBe(false);
-    const asked = await world.call(BANK_A, 'POST', `${one}/check`);
+    const asked = await fixture.call(BANK_A, 'POST', `${one}/check`);
     expect(asked).toMatchObject({ status: 202, json: { checkWanted: true, n: before.n + 1, state: 'checked' } });
-    expect((await world.call(BANK_A, 'POST', `${one}/check`, {})).json.n).toBe(before.n + 1);
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    expect((await world.call(BANK_A, 'GET', one)).json.checkWanted).toBe(false);
+    expect((await fixture.call(BANK_A, 'POST', `${one}/check`, {})).json.n).toBe(before.n + 1);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    expect((await fixture.call(BANK_A, 'GET', one)).json.checkWanted).toBe(false);
   });
 
   test('that has registered nothing is told so', async () => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     for (const [method, url] of [
       ['GET', one],
       ['PATCH', one],
       ['POST', `${one}/check`],
     ] as const) {
       const body = method === 'PATCH' ? { environmentBackupTarget: true } : undefined;
-      const { status, json } = await world.call(BANK_A, method, url, body);
+      const { status, json } = await fixture.call(BANK_A, method, url, body);
       expect({ status, name: json.error.name }).toEqual({ status: 404, name: 'NotRegistered' });
     }
   });
 
   test('ends a suspension that a fault has brought by registering again, and never one that the operator spoke', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const suspended = (name: string) => ({ what: 'suspend', fault: { name, message: 'm', remedy: 'r' } }) as const;
-    await updateMember(getOperatorRegistry(world), 'bank-a', suspended('SUSPENDED'));
-    const refused = await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' });
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', suspended('SUSPENDED'));
+    const refused = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' });
     expect(refused).toMatchObject({ status: 409, json: { error: { name: 'SuspendedByOperator' } } });
-    await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
-    await world.call(BANK_A, 'POST', `${one}/check`);
-    expect((await world.call(BANK_A, 'GET', one)).json.state).toBe('suspended');
+    await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
+    await fixture.call(BANK_A, 'POST', `${one}/check`);
+    expect((await fixture.call(BANK_A, 'GET', one)).json.state).toBe('suspended');
     // A fault that comes after it, as of a delivery under way, is no way around it.
-    await updateMember(getOperatorRegistry(world), 'bank-a', suspended('OWNER_CHANGED'));
-    expect(await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' })).toMatchObject({ status: 409 });
-    await world.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET);
-    await updateMember(getOperatorRegistry(world), 'bank-b', suspended('OWNER_CHANGED'));
-    const again = await world.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', suspended('OWNER_CHANGED'));
+    expect(await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' })).toMatchObject({ status: 409 });
+    await fixture.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET);
+    await updateMember(getOperatorRegistry(fixture), 'bank-b', suspended('OWNER_CHANGED'));
+    const again = await fixture.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET);
     expect(again.json).toMatchObject({ state: 'invited', fault: null });
   });
 
   test('that the operator has taken out cannot change anything, nor register again by itself', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(getOperatorRegistry(world), 'bank-a', { what: 'leave' });
-    const patched = await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', { what: 'leave' });
+    const patched = await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     expect(patched).toMatchObject({ status: 409, json: { error: { name: 'MemberActRefused' } } });
-    expect(await world.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject({
+    expect(await fixture.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject({
       status: 409,
       json: { error: { name: 'SuspendedByOperator' } },
     });
@@ -238,18 +240,18 @@ describe('whoever is not the member', () => {
   test.each(routes)(
     '%s /members/{id}%s is refused alike to another, a stranger, the operator, for nobody',
     async (method, rest) => {
-      const world = createApiFixture();
+      const fixture = createApiFixture();
       const asked = [
-        await world.call(BANK_B, method, `/members/bank-a${rest}`, BUCKET),
-        await world.call(STRANGER, method, `/members/bank-a${rest}`, BUCKET),
-        await world.call(OPERATOR, method, `/members/bank-a${rest}`, BUCKET),
-        await world.call(BANK_A, method, `/members/nobody${rest}`, BUCKET),
-        await world.call(BANK_A, method, `/members/__proto__${rest}`, BUCKET),
-        await world.call(BANK_A, method, `/members/bank-a%2f..%2fbank-b${rest}`, BUCKET),
+        await fixture.call(BANK_B, method, `/members/bank-a${rest}`, BUCKET),
+        await fixture.call(STRANGER, method, `/members/bank-a${rest}`, BUCKET),
+        await fixture.call(OPERATOR, method, `/members/bank-a${rest}`, BUCKET),
+        await fixture.call(BANK_A, method, `/members/nobody${rest}`, BUCKET),
+        await fixture.call(BANK_A, method, `/members/__proto__${rest}`, BUCKET),
+        await fixture.call(BANK_A, method, `/members/bank-a%2f..%2fbank-b${rest}`, BUCKET),
       ];
-      const told = asked.map(({ status, json }) => [status, json.error.name]);
-      expect(told).toEqual(asked.map(() => [403, 'NotYourMember']));
-      expect(world.vault.objects.size).toBe(0);
+      const answers = asked.map(({ status, json }) => [status, json.error.name]);
+      expect(answers).toEqual(asked.map(() => [403, 'NotYourMember']));
+      expect(fixture.vault.objects.size).toBe(0);
     },
   );
 
@@ -259,8 +261,8 @@ describe('whoever is not the member', () => {
   });
 
   test('gets nowhere by a path that leads elsewhere', async () => {
-    const world = createApiFixture();
-    const dotted = await world.call(BANK_A, 'PUT', '/members/bank-a/../bank-b/destination', BUCKET);
+    const fixture = createApiFixture();
+    const dotted = await fixture.call(BANK_A, 'PUT', '/members/bank-a/../bank-b/destination', BUCKET);
     expect(dotted).toMatchObject({ status: 403, json: { error: { name: 'NotYourMember' } } });
     for (const path of [
       '/members/bank-a/../../nodes/consortium/backup',
@@ -269,15 +271,15 @@ describe('whoever is not the member', () => {
       '/',
       '',
     ]) {
-      expect([403, 404]).toContain((await world.call(BANK_A, 'GET', path)).status);
+      expect([403, 404]).toContain((await fixture.call(BANK_A, 'GET', path)).status);
     }
-    expect(world.vault.objects.size).toBe(0);
+    expect(fixture.vault.objects.size).toBe(0);
   });
 });
 
 describe('a request', () => {
   test('that is too long, no JSON, no object, or has more than it may is refused before anything is read', async () => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     const bodies = [
       `"${'x'.repeat(9000)}"`,
       '{"bucket":',
@@ -287,13 +289,13 @@ describe('a request', () => {
       JSON.stringify({ ...BUCKET, more: 1 }),
     ];
     const statuses = [];
-    for (const body of bodies) statuses.push((await world.call(BANK_A, 'PUT', put, body)).status);
+    for (const body of bodies) statuses.push((await fixture.call(BANK_A, 'PUT', put, body)).status);
     expect(statuses).toEqual([413, 400, 400, 400, 400, 400]);
-    expect((await world.call(BANK_A, 'GET', `${one}/receipts?after=-1`)).status).toBe(400);
-    expect((await world.call(BANK_A, 'GET', `${one}/receipts?before=1`)).status).toBe(400);
-    expect((await world.call(BANK_A, 'POST', `${one}/check`, { account: '1' })).status).toBe(400);
+    expect((await fixture.call(BANK_A, 'GET', `${one}/receipts?after=-1`)).status).toBe(400);
+    expect((await fixture.call(BANK_A, 'GET', `${one}/receipts?before=1`)).status).toBe(400);
+    expect((await fixture.call(BANK_A, 'POST', `${one}/check`, { account: '1' })).status).toBe(400);
     for (const method of ['DELETE', 'TRACE', 'CONNECT', 'OPTIONS', 'b ad']) {
-      expect(await world.call(BANK_A, method, one)).toMatchObject({
+      expect(await fixture.call(BANK_A, method, one)).toMatchObject({
         status: 404,
         json: { error: { name: 'NoSuchRoute' } },
       });
@@ -301,54 +303,54 @@ describe('a request', () => {
   });
 
   test('of a principal with a name longer than the registry takes is written with what fits', async () => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     const arn = `arn:aws:iam::222222222222:user/${'p'.repeat(500)}/ann`;
-    expect((await world.call({ ...BANK_A, arn }, 'PUT', put, BUCKET)).status).toBe(200);
-    expect((await world.call(BANK_A, 'GET', one)).json.by).toBe(arn.slice(0, 300));
+    expect((await fixture.call({ ...BANK_A, arn }, 'PUT', put, BUCKET)).status).toBe(200);
+    expect((await fixture.call(BANK_A, 'GET', one)).json.by).toBe(arn.slice(0, 300));
   });
 
   test('over a registry that was edited is answered with no word of it, which is in the log', async () => {
-    const world = createApiFixture();
-    world.vault.objects.set('members/bank-a/00000001.json', Buffer.from('{"secret":1}'));
-    const { status, json } = await world.call(BANK_A, 'GET', one);
+    const fixture = createApiFixture();
+    fixture.vault.objects.set('members/bank-a/00000001.json', Buffer.from('{"secret":1}'));
+    const { status, json } = await fixture.call(BANK_A, 'GET', one);
     expect({ status, name: json.error.name }).toEqual({ status: 500, name: 'NotAnswered' });
     expect(JSON.stringify(json)).not.toMatch(/secret|members\//);
-    expect(world.failures).toMatchObject([{ name: 'NotADocument' }]);
+    expect(fixture.failures).toMatchObject([{ name: 'NotADocument' }]);
   });
 });
 
 describe('what a member has changed', () => {
   test('is checked and delivered at once: the deliveries are started, and by nothing that only asks', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
-    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
-    await world.call(BANK_A, 'POST', `${one}/check`);
-    await world.call(BANK_A, 'GET', one);
-    await world.call(STRANGER, 'PUT', put, BUCKET);
-    expect(world.started).toHaveLength(3);
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
+    await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
+    await fixture.call(BANK_A, 'POST', `${one}/check`);
+    await fixture.call(BANK_A, 'GET', one);
+    await fixture.call(STRANGER, 'PUT', put, BUCKET);
+    expect(fixture.started).toHaveLength(3);
   });
 
   test('starts a look of its own, also within a minute, and what changes nothing starts none', async () => {
-    const world = createApiFixture();
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
-    expect(world.started).toEqual(['bank-a_20261101T0000', 'bank-a_20261101T0000_2']);
-    const before = world.started.length;
-    await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
-    await world.call(BANK_A, 'PUT', put, BUCKET);
-    expect(world.started).toHaveLength(before);
-    world.later(60);
-    await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: false });
-    expect(world.started.at(-1)).toBe('bank-a_20261101T0001_3');
+    const fixture = createApiFixture();
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
+    expect(fixture.started).toEqual(['bank-a_20261101T0000', 'bank-a_20261101T0000_2']);
+    const before = fixture.started.length;
+    await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
+    await fixture.call(BANK_A, 'PUT', put, BUCKET);
+    expect(fixture.started).toHaveLength(before);
+    fixture.later(60);
+    await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: false });
+    expect(fixture.started.at(-1)).toBe('bank-a_20261101T0001_3');
   });
 
   test('is in the registry, and answered so, also when the deliveries cannot be started', async () => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     const failing = { start: async () => Promise.reject(new Error('throttled')) };
-    Object.assign(world.ports, { deliveries: failing });
-    expect((await world.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);
-    expect(world.failures).toHaveLength(1);
-    expect((await readMemberVersions(world.vault, 'bank-a')).length).toBe(1);
+    Object.assign(fixture.ports, { deliveries: failing });
+    expect((await fixture.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);
+    expect(fixture.failures).toHaveLength(1);
+    expect((await readMemberVersions(fixture.vault, 'bank-a')).length).toBe(1);
   });
 });

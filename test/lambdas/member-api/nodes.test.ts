@@ -5,15 +5,15 @@ import { HISTORY } from '../../../src/vault/chain/history.ts';
 import { putDocumentIfAbsent } from '../../../src/vault/documents.ts';
 import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease } from '../../../src/vault/leases.ts';
-import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
+import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-fixture.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
 const URL = '/nodes/consortium/backup';
 
 describe('the backup of a chain', () => {
   test('is what the configuration says, until the operator sets it; each change is a version', async () => {
-    const world = createApiFixture();
-    const initial = (await world.call(OPERATOR, 'GET', URL)).json;
+    const fixture = createApiFixture();
+    const initial = (await fixture.call(OPERATOR, 'GET', URL)).json;
     expect(initial).toEqual({
       node: 'consortium',
       enabled: false,
@@ -23,23 +23,23 @@ describe('the backup of a chain', () => {
       by: null,
       inProgress: null,
     });
-    const patched = await world.call(OPERATOR, 'PATCH', URL, { enabled: true });
+    const patched = await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
     expect(patched).toMatchObject({ status: 200, json: { enabled: true, timesADay: 4, version: 1 } });
-    const put = await world.call(OPERATOR, 'PUT', URL, { enabled: true, timesADay: 2 });
+    const put = await fixture.call(OPERATOR, 'PUT', URL, { enabled: true, timesADay: 2 });
     expect(put.json).toMatchObject({
       enabled: true,
       timesADay: 2,
       version: 2,
       by: expect.stringMatching(/^arn:aws:sts/),
     });
-    expect((await world.call(OPERATOR, 'PUT', URL, { enabled: true, timesADay: 2 })).json).toEqual(put.json);
-    expect(await world.call(OPERATOR, 'GET', URL)).toEqual(put);
+    expect((await fixture.call(OPERATOR, 'PUT', URL, { enabled: true, timesADay: 2 })).json).toEqual(put.json);
+    expect(await fixture.call(OPERATOR, 'GET', URL)).toEqual(put);
   });
 
   test('set twice at once ends with both changes', async () => {
-    const world = createApiFixture();
-    await Promise.all([{ enabled: true }, { timesADay: 3 }].map((body) => world.call(OPERATOR, 'PATCH', URL, body)));
-    expect((await world.call(OPERATOR, 'GET', URL)).json).toMatchObject({ enabled: true, timesADay: 3, version: 2 });
+    const fixture = createApiFixture();
+    await Promise.all([{ enabled: true }, { timesADay: 3 }].map((body) => fixture.call(OPERATOR, 'PATCH', URL, body)));
+    expect((await fixture.call(OPERATOR, 'GET', URL)).json).toMatchObject({ enabled: true, timesADay: 3, version: 2 });
   });
 
   test.each([
@@ -50,49 +50,49 @@ describe('the backup of a chain', () => {
     ['PATCH', { timesADay: 0 }],
     ['PATCH', { enabled: true, every: 60 }],
   ])('is not set by %s of %j', async (method, body) => {
-    const world = createApiFixture();
-    expect((await world.call(OPERATOR, method, URL, body)).status).toBe(400);
-    expect(world.vault.objects.size).toBe(0);
+    const fixture = createApiFixture();
+    expect((await fixture.call(OPERATOR, method, URL, body)).status).toBe(400);
+    expect(fixture.vault.objects.size).toBe(0);
   });
 
   test.each(['GET', 'PUT', 'PATCH'])('is no business of a member or a stranger: %s', async (method) => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     for (const [who, name] of [
       [BANK_A, 'OperatorOnly'],
       [STRANGER, 'OperatorOnly'],
       [undefined, 'CallerUnknown'],
     ] as const) {
-      const { status, json } = await world.call(who, method, URL, { enabled: true, timesADay: 1 });
+      const { status, json } = await fixture.call(who, method, URL, { enabled: true, timesADay: 1 });
       expect({ status, name: json.error.name }).toEqual({ status: 403, name });
     }
-    expect(world.vault.objects.size).toBe(0);
+    expect(fixture.vault.objects.size).toBe(0);
   });
 
   test.each(['another', '__proto__', '..%2fmembers', 'CONSORTIUM'])('there is none for %s', async (node) => {
-    const world = createApiFixture();
-    const { status, json } = await world.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {
+    const fixture = createApiFixture();
+    const { status, json } = await fixture.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {
       enabled: true,
       timesADay: 1,
     });
     expect({ status, name: json.error.name }).toEqual({ status: 404, name: 'NoSuchNode' });
-    expect(world.vault.objects.size).toBe(0);
+    expect(fixture.vault.objects.size).toBe(0);
   });
 
   test('whose newest settings do not follow the ones before is not guessed', async () => {
-    const world = createApiFixture();
-    await world.call(OPERATOR, 'PATCH', URL, { enabled: true });
-    await world.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });
+    const fixture = createApiFixture();
+    await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
+    await fixture.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });
     const first = StoredSettings.parse(
-      JSON.parse(String(Buffer.from(world.vault.objects.get(getSettingsKey('consortium', 1)) ?? []))),
+      JSON.parse(String(Buffer.from(fixture.vault.objects.get(getSettingsKey('consortium', 1)) ?? []))),
     );
-    world.vault.objects.delete(getSettingsKey('consortium', 1));
-    await putDocumentIfAbsent(world.vault, getSettingsKey('consortium', 1), { ...first, enabled: false });
-    expect((await world.call(OPERATOR, 'GET', URL)).status).toBe(500);
+    fixture.vault.objects.delete(getSettingsKey('consortium', 1));
+    await putDocumentIfAbsent(fixture.vault, getSettingsKey('consortium', 1), { ...first, enabled: false });
+    expect((await fixture.call(OPERATOR, 'GET', URL)).status).toBe(500);
   });
 
   test('tells what its run is at: its slot, its step, and the newest file that is done', async () => {
-    const world = createApiFixture();
-    const { vault } = world;
+    const fixture = createApiFixture();
+    const { vault } = fixture;
     const clock = { now: () => new Date() };
     const slot = Slot.parse('slot-1');
     await claimSlotLease({ vault, clock, isHolderGone: () => false }, HISTORY, 'a test', {
@@ -100,8 +100,8 @@ describe('the backup of a chain', () => {
       slot,
     });
     const call = async (seconds = 0) => {
-      world.setClock(new Date(Date.now() + seconds * 1000));
-      return (await world.call(OPERATOR, 'GET', URL)).json.inProgress;
+      fixture.setClock(new Date(Date.now() + seconds * 1000));
+      return (await fixture.call(OPERATOR, 'GET', URL)).json.inProgress;
     };
     expect(await call()).toEqual({
       run: 'slot-1',

@@ -5,7 +5,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
 import { appendReadBack, loadNewestReadBack, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';
-import { BANK_A, BANK_B, createApiFixture } from '../../support/members/api-world.ts';
+import { BANK_A, BANK_B, createApiFixture } from '../../support/members/api-fixture.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -13,13 +13,13 @@ const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 
 describe('the receipts of a member', () => {
   test('come in pages from the oldest on, each as it was signed', async () => {
-    const world = createApiFixture();
+    const fixture = createApiFixture();
     const { signer } = generateKeys();
-    await world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
-    const member = await readMember(world.vault, 'bank-a');
+    await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
+    const member = await readMember(fixture.vault, 'bank-a');
     if (member === undefined) throw new Error('it is registered');
-    let state = await readDeliveredState(world.vault, member.value);
-    const ports = { vault: world.vault, clock: world.ports.clock, signer };
+    let state = await readDeliveredState(fixture.vault, member.value);
+    const ports = { vault: fixture.vault, clock: fixture.ports.clock, signer };
     for (let n = 1; n <= 51; n++) {
       const delivered = [
         {
@@ -33,16 +33,16 @@ describe('the receipts of a member', () => {
       ];
       state = await appendReceipt(ports, member.value, state, { url: 's3://x', delivered, cursors: {} });
     }
-    const first = (await world.call(BANK_A, 'GET', '/members/bank-a/receipts')).json;
+    const first = (await fixture.call(BANK_A, 'GET', '/members/bank-a/receipts')).json;
     expect(first).toMatchObject({ receipts: { length: 50 }, next: 50 });
-    const last = (await world.call(BANK_A, 'GET', `/members/bank-a/receipts?after=${first.next}`)).json;
+    const last = (await fixture.call(BANK_A, 'GET', `/members/bank-a/receipts?after=${first.next}`)).json;
     expect(last).toMatchObject({ receipts: [{ seq: 51 }], next: null });
     const key = createPublicKey(await signer.publicKeyPem());
     for (const { seq, document, signature } of [...first.receipts, ...last.receipts]) {
       expect(JSON.parse(document)).toMatchObject({ seq, member: 'bank-a', delivered: [{ size: seq }] });
       expect(verify('sha256', Buffer.from(document), key, Buffer.from(signature, 'base64'))).toBe(true);
     }
-    expect((await world.call(BANK_A, 'GET', '/members/bank-a/receipts?after=51')).json.receipts).toEqual([]);
+    expect((await fixture.call(BANK_A, 'GET', '/members/bank-a/receipts?after=51')).json.receipts).toEqual([]);
   });
 });
 
@@ -62,53 +62,53 @@ const TAMPERED: ReadBackResult = {
 };
 
 /** A registered member that lets us read. */
-async function readableWorld() {
-  const world = createApiFixture();
+async function readableFixture() {
+  const fixture = createApiFixture();
   const { signer } = generateKeys();
-  const register = () => world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
+  const register = () => fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
   const member = async () => {
-    const found = await readMember(world.vault, 'bank-a');
+    const found = await readMember(fixture.vault, 'bank-a');
     if (found === undefined) throw new Error('it is registered');
     return found.value;
   };
   const registered = async () => {
     await register();
     const report = { at: Instant.parse('2026-11-01T00:00:00.000Z'), faults: [], reads: true };
-    await updateMember({ ...world.ports, by: 'a test' }, 'bank-a', { what: 'check', report });
+    await updateMember({ ...fixture.ports, by: 'a test' }, 'bank-a', { what: 'check', report });
   };
   await registered();
   const prove = async (read: Partial<ReadBackResult> = {}) => {
-    const ports = { vault: world.vault, clock: world.ports.clock, signer };
-    await appendReadBack(ports, await member(), await loadNewestReadBack(world.vault, await member()), {
+    const ports = { vault: fixture.vault, clock: fixture.ports.clock, signer };
+    await appendReadBack(ports, await member(), await loadNewestReadBack(fixture.vault, await member()), {
       ...TAMPERED,
       ...read,
     });
   };
   return {
-    ...world,
+    ...fixture,
     signer,
     registered,
     prove,
-    leave: () => world.call(BANK_A, 'DELETE', '/members/bank-a/destination'),
+    leave: () => fixture.call(BANK_A, 'DELETE', '/members/bank-a/destination'),
   };
 }
 
 describe('what was read back at a member', () => {
   test('is told to it with the key of what was found there, and nothing of what was read at another destination', async () => {
-    const { call, prove, leave, registered } = await readableWorld();
-    const told = async () => (await call(BANK_A, 'GET', '/members/bank-a')).json.readBack;
-    expect(await told()).toBeNull();
+    const { call, prove, leave, registered } = await readableFixture();
+    const getReadBack = async () => (await call(BANK_A, 'GET', '/members/bank-a')).json.readBack;
+    expect(await getReadBack()).toBeNull();
     await prove({ fault: null, whole: true });
     await prove();
     const { destination: _, receipts: __, after: ___, newlyProven: ____, ...shown } = TAMPERED;
-    expect(await told()).toEqual({ ...shown, seq: 2, proven: 0 });
+    expect(await getReadBack()).toEqual({ ...shown, seq: 2, proven: 0 });
     await leave();
     await registered();
-    expect(await told()).toBeNull();
+    expect(await getReadBack()).toBeNull();
   });
 
   test('comes in pages from the oldest on, each proof as it was signed, also of an earlier destination', async () => {
-    const { call, prove, signer, leave } = await readableWorld();
+    const { call, prove, signer, leave } = await readableFixture();
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json).toEqual({ proofs: [], next: null });
     for (let n = 1; n <= 51; n++) await prove({ bytes: n });
     await leave();
@@ -125,7 +125,7 @@ describe('what was read back at a member', () => {
   });
 
   test('is for the member alone', async () => {
-    const { call, prove } = await readableWorld();
+    const { call, prove } = await readableFixture();
     await prove();
     const { status, json } = await call(BANK_B, 'GET', '/members/bank-a/proofs');
     expect({ status, name: json.error.name }).toEqual({ status: 403, name: 'NotYourMember' });
@@ -133,7 +133,7 @@ describe('what was read back at a member', () => {
   });
 
   test('is not answered for where a proof is not as it was signed', async () => {
-    const { call, prove, vault, failures } = await readableWorld();
+    const { call, prove, vault, failures } = await readableFixture();
     for (let n = 1; n <= 3; n++) await prove({ bytes: n });
     const one = Buffer.from(vault.objects.get('proofs/bank-a/00000001.json') ?? []).toString();
     vault.objects.set('proofs/bank-a/00000001.json', Buffer.from(one.replace('"bytes":1', '"bytes":9')));
@@ -145,10 +145,10 @@ describe('what was read back at a member', () => {
 
 describe('the history', () => {
   test('comes in pages by manifest, with every file’s size and digest', async () => {
-    const world = createApiFixture();
-    const history = new ToyHistory(world.vault);
+    const fixture = createApiFixture();
+    const history = new ToyHistory(fixture.vault);
     for (let n = 0; n < 52; n++) await history.seal(Buffer.from(`file ${n}`), Buffer.from(`and ${n}`));
-    const first = (await world.call(BANK_A, 'GET', '/members/bank-a/history')).json;
+    const first = (await fixture.call(BANK_A, 'GET', '/members/bank-a/history')).json;
     expect(first).toMatchObject({ node: 'consortium', manifests: { length: 50 }, next: 50 });
     expect(first.manifests[1].files[0]).toMatchObject({
       key: 'chain/consortium/slot-2-block-2-2.rlp',
@@ -157,34 +157,34 @@ describe('the history', () => {
       lastBlock: 2,
       sha256: expect.stringMatching(/^[0-9a-f]{64}$/),
     });
-    const rest = (await world.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium&after=50')).json;
+    const rest = (await fixture.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium&after=50')).json;
     expect(rest).toMatchObject({ manifests: [{ seq: 51 }, { seq: 52 }], next: null });
   });
 
   test('is that of a chain which the member wants, and there is', async () => {
-    const world = createApiFixture();
-    const named = async (url: string) => (await world.call(BANK_A, 'GET', url)).json.error?.name;
+    const fixture = createApiFixture();
+    const named = async (url: string) => (await fixture.call(BANK_A, 'GET', url)).json.error?.name;
     expect(await named('/members/bank-a/history')).toBe('NoSuchChain');
     for (const node of ['consortium', 'another'])
-      await new ToyHistory(world.vault, undefined, node).seal(Buffer.from(node));
+      await new ToyHistory(fixture.vault, undefined, node).seal(Buffer.from(node));
     expect(await named('/members/bank-a/history')).toBe('NoSuchChain');
     expect(await named('/members/bank-a/history?node=..%2fsets')).toBe('RequestInvalid');
     expect(await named('/members/bank-a/history?node=third')).toBe('NoSuchChain');
     expect(await named('/members/bank-a/history?node=another')).toBeUndefined();
-    await world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
-    await world.call(BANK_A, 'PATCH', '/members/bank-a', { chains: ['consortium'] });
+    await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
+    await fixture.call(BANK_A, 'PATCH', '/members/bank-a', { chains: ['consortium'] });
     expect(await named('/members/bank-a/history?node=another')).toBe('NoSuchChain');
     expect(await named('/members/bank-a/history')).toBeUndefined();
   });
 });
 
 test('the status of a member is told also where one of the chains is damaged, without that one', async () => {
-  const world = createApiFixture();
-  await world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
-  await new ToyHistory(world.vault).seal(Buffer.from('a'));
-  await new ToyHistory(world.vault, unprovenSigner, 'second').seal(Buffer.from('b'));
-  world.vault.objects.set('chain/second/manifests/00000001.json', Buffer.from('{}'));
-  const { status, json } = await world.call(BANK_A, 'GET', '/members/bank-a');
+  const fixture = createApiFixture();
+  await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
+  await new ToyHistory(fixture.vault).seal(Buffer.from('a'));
+  await new ToyHistory(fixture.vault, unprovenSigner, 'second').seal(Buffer.from('b'));
+  fixture.vault.objects.set('chain/second/manifests/00000001.json', Buffer.from('{}'));
+  const { status, json } = await fixture.call(BANK_A, 'GET', '/members/bank-a');
   expect({ status, behind: json.behind }).toMatchObject({
     status: 200,
     behind: [{ node: 'consortium', manifests: 1 }],

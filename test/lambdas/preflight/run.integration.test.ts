@@ -6,7 +6,7 @@ import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import type { RdsAddress } from '../../../src/core/snapshots/snapshots.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 import { buildToyRun } from '../../support/sets/toy-sets.ts';
 
 const DEFAULT_KEY = 'arn:aws:kms:eu-central-1:111111111111:key/default';
@@ -16,10 +16,10 @@ async function account(used = 0, quota = 100) {
   const rds = createFakeRds({ now: () => new Date(0) });
   for (const id of ['db', 'a', 'b', 'c']) rds.addInstance(id);
   rds.addCluster('x');
-  rds.world.quota = Number.POSITIVE_INFINITY;
+  rds.state.quota = Number.POSITIVE_INFINITY;
   for (let n = 0; n < used; n += 1)
     await rds.call('CreateDBSnapshot', { DBSnapshotIdentifier: `s-${n}`, DBInstanceIdentifier: 'db' });
-  rds.world.quota = quota;
+  rds.state.quota = quota;
   const before = rds.log.length;
   const client = rds.client({ maxAttempts: 1 });
   const ask = (sources: readonly RdsAddress[], isDefaultKey?: (key: string) => Promise<boolean>) =>

@@ -13,30 +13,31 @@ import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { createTwoAccounts, KEY, keys, seal } from '../../support/snapshots/copies.ts';
 
 const DAY = 86_400;
-let world: ReturnType<typeof createTwoAccounts>;
+let fixture: ReturnType<typeof createTwoAccounts>;
 let deployedAt: Date;
 /** When each object has reached the second vault. */
 let arrivals: Map<string, Date>;
 beforeEach(() => {
-  world = createTwoAccounts();
-  deployedAt = new Date(world.now().getTime() - 1000);
+  fixture = createTwoAccounts();
+  deployedAt = new Date(fixture.now().getTime() - 1000);
   arrivals = new Map();
-  const list = world.second.list.bind(world.second);
-  world.second.list = async function* (...args) {
-    for await (const object of list(...args)) yield { ...object, modifiedAt: arrivals.get(object.key) ?? world.now() };
+  const list = fixture.second.list.bind(fixture.second);
+  fixture.second.list = async function* (...args) {
+    for await (const object of list(...args))
+      yield { ...object, modifiedAt: arrivals.get(object.key) ?? fixture.now() };
   };
 });
 
-const takeBackup = (reason: Reason = 'manual') => seal(toSlot(world.now()), { ...world, kmsKey: KEY, reason });
+const takeBackup = (reason: Reason = 'manual') => seal(toSlot(fixture.now()), { ...fixture, kmsKey: KEY, reason });
 
 async function copyFiles(): Promise<void> {
-  await copyMissingVaultObjects(world.vault, world.second);
-  for (const key of world.second.objects.keys()) arrivals.set(key, arrivals.get(key) ?? world.now());
+  await copyMissingVaultObjects(fixture.vault, fixture.second);
+  for (const key of fixture.second.objects.keys()) arrivals.set(key, arrivals.get(key) ?? fixture.now());
 }
 
 async function copyAll(): Promise<void> {
   await copyFiles();
-  while (!(await world.look()).done) world.pass(60);
+  while (!(await fixture.look()).done) fixture.pass(60);
 }
 
 /** Takes and copies a backup on each of some days. */
@@ -44,7 +45,7 @@ async function liveDays(...reasons: Reason[]): Promise<void> {
   for (const reason of reasons) {
     await takeBackup(reason);
     await copyAll();
-    world.pass(DAY);
+    fixture.pass(DAY);
   }
 }
 
@@ -53,62 +54,62 @@ const prune = (keep: object = { keepLast: 1 }, network = 'toy-net') =>
     {},
     {
       network,
-      vault: world.second,
-      janitor: world.second,
-      copies: createCopyStore(world.there.client({ maxAttempts: 1 }), network),
+      vault: fixture.second,
+      janitor: fixture.second,
+      copies: createCopyStore(fixture.there.client({ maxAttempts: 1 }), network),
       policy: { keep, timeZone: 'UTC' },
       fetchChosenAt: async () => deployedAt,
-      clock: world,
+      clock: fixture,
       journal: { note: () => {}, failure: () => {} },
     },
   );
 
 const listCopiedBackups = () =>
   [
-    ...new Set(world.copies().map(({ shape }) => shape.TagList?.find(({ Key }) => Key === 'ledgerhold:set')?.Value)),
+    ...new Set(fixture.copies().map(({ shape }) => shape.TagList?.find(({ Key }) => Key === 'ledgerhold:set')?.Value)),
   ].sort();
 
 async function expireInFirstVault(seq: number): Promise<void> {
-  const manifest = await readManifest(world.vault, 'toy-1', seq);
+  const manifest = await readManifest(fixture.vault, 'toy-1', seq);
   if (manifest === undefined) throw new Error(`there is no backup ${seq}`);
   const stored = { id: `toy-1/${seq}`, manifest, tombstone: undefined };
-  const ports = { vault: world.vault, janitor: world.vault, signer: keys.signer, clock: world };
+  const ports = { vault: fixture.vault, janitor: fixture.vault, signer: keys.signer, clock: fixture };
   await expireSet({ stored, snapshots: new Map() }, ['a test'], ports);
 }
 
 describe('retention in the second account', () => {
   test('deletes the copies of expired backups, and nothing else', async () => {
     await liveDays('manual', 'manual');
-    world.there.addInstance('theirs');
-    const Tags = world.copies()[0]?.shape.TagList ?? [];
-    await world.there.call('CreateDBSnapshot', {
+    fixture.there.addInstance('theirs');
+    const Tags = fixture.copies()[0]?.shape.TagList ?? [];
+    await fixture.there.call('CreateDBSnapshot', {
       DBSnapshotIdentifier: 'second-own',
       DBInstanceIdentifier: 'theirs',
       Tags,
     } as never);
-    world.pass(DAY);
+    fixture.pass(DAY);
     await expect(prune({ keepLast: 1 }, 'toy')).rejects.toMatchObject({ name: 'ForeignVault' });
-    expect(await createCopyStore(world.there.client(), 'toy').list()).toEqual([]);
+    expect(await createCopyStore(fixture.there.client(), 'toy').list()).toEqual([]);
     expect(await prune()).toMatchObject({ kept: 2, removed: 2 });
-    expect(world.there.world.snapshots.has('second-own')).toBe(true);
-    expect(await listUncopiedSnapshots(world.vault, world.second, 100)).toEqual([]);
+    expect(fixture.there.state.snapshots.has('second-own')).toBe(true);
+    expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
   });
 
   test('keeps daily backups that were all copied on one day', async () => {
     for (let day = 0; day < 4; day++) {
       await takeBackup();
-      world.pass(day < 3 ? DAY : 0);
+      fixture.pass(day < 3 ? DAY : 0);
     }
     // The first copies are overdue, so the workflow fails until they are made.
     await copyFiles();
-    for (let looks = 0; looks < 8; looks++, world.pass(180)) await world.look().catch(() => {});
-    world.pass(DAY / 2);
+    for (let looks = 0; looks < 8; looks++, fixture.pass(180)) await fixture.look().catch(() => {});
+    fixture.pass(DAY / 2);
     expect(await prune({ daily: 4 })).toMatchObject({ kept: 8, removed: 0 });
   });
 
   test('deletes nothing that was copied before its owner chose a retention', async () => {
     await liveDays('manual', 'manual');
-    deployedAt = new Date(world.now().getTime() - 1000);
+    deployedAt = new Date(fixture.now().getTime() - 1000);
     await liveDays('manual', 'manual');
     await expireInFirstVault(1);
     await copyAll();
@@ -119,14 +120,14 @@ describe('retention in the second account', () => {
   test('keeps a backup that was taken before an upgrade, and one on hold', async () => {
     await liveDays('pre-upgrade', 'manual', 'manual', 'manual');
     const hold = { node: 'toy-1', seq: 2, by: 'ann', until: new Date('2030-01-01') };
-    await placeRetentionHold(hold, { vault: world.second, clock: world });
+    await placeRetentionHold(hold, { vault: fixture.second, clock: fixture });
     await prune();
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
 
   test('keeps the newest whole backup, while each newer one lacks a snapshot', async () => {
     await liveDays('manual', 'manual', 'manual');
-    const { snapshots, clusterSnapshots } = world.there.world;
+    const { snapshots, clusterSnapshots } = fixture.there.state;
     snapshots.delete([...snapshots.keys()][1] ?? '');
     clusterSnapshots.delete([...clusterSnapshots.keys()][2] ?? '');
     expect(await prune()).toMatchObject({ removed: 0 });
@@ -134,10 +135,10 @@ describe('retention in the second account', () => {
 
   test('deletes files only when both retentions have let them go, and they are not copied again', async () => {
     await liveDays('manual', 'manual', 'manual');
-    const listReferences = () => [...world.second.objects.keys()].filter((key) => key.endsWith('.snapshot.json'));
+    const listReferences = () => [...fixture.second.objects.keys()].filter((key) => key.endsWith('.snapshot.json'));
     await expireInFirstVault(1);
     await copyAll();
-    world.pass(DAY);
+    fixture.pass(DAY);
     expect(await prune({ keepLast: 3 })).toMatchObject({ removed: 0, removedFiles: 0 });
     expect(await prune()).toMatchObject({ removed: 4, removedFiles: 2 });
     await copyAll();
@@ -147,19 +148,22 @@ describe('retention in the second account', () => {
 
 describe('the second account’s own check', () => {
   const watch = (node = 'toy-1') =>
-    watchCopies({ nodes: [{ node: NodeName.parse(node), everySeconds: DAY }] }, { vault: world.second, clock: world });
+    watchCopies(
+      { nodes: [{ node: NodeName.parse(node), everySeconds: DAY }] },
+      { vault: fixture.second, clock: fixture },
+    );
 
   test('passes while backups arrive, and names the node when they stop', async () => {
     await liveDays('manual');
     await expect(watch()).resolves.toEqual({});
     await expect(watch('never-copied')).rejects.toThrow('no recent backup of never-copied');
-    world.pass(2 * DAY);
+    fixture.pass(2 * DAY);
     await expect(watch()).rejects.toMatchObject({ name: 'CopiesStopped', message: expect.stringContaining('toy-1') });
   });
 
   test('fails if files arrive, but not their snapshots', async () => {
     await liveDays('manual');
-    world.pass(2 * DAY);
+    fixture.pass(2 * DAY);
     await takeBackup();
     await copyFiles();
     await expect(watch()).rejects.toThrow('toy-1');

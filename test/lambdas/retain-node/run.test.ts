@@ -12,7 +12,7 @@ const keys = generateKeys();
 const node = NodeName.parse('toy-1');
 const day = (n: number) => new Date(Date.UTC(2026, 10, n));
 
-async function world(...days: number[]) {
+async function fixture(...days: number[]) {
   const vault = new MemoryVault();
   for (const n of days) await runToyBackup({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
   const left: ManagedSnapshot[] = [];
@@ -34,14 +34,14 @@ async function world(...days: number[]) {
 }
 
 test('the step does what the policy says, and tells what went', async () => {
-  const { vault, retain } = await world(1, 2, 3);
+  const { vault, retain } = await fixture(1, 2, 3);
   expect(await listNodes({}, { vault })).toEqual({ nodes: ['toy-1'] });
   expect(await retain(2)).toMatchObject({ expired: ['toy-1/1'], damaged: [], busy: [] });
   expect(await retain(2)).toMatchObject({ expired: [], bytes: 0 });
 });
 
 test('the step tells no more than a state can hold', async () => {
-  const { left, retain } = await world(1);
+  const { left, retain } = await fixture(1);
   const one = { kind: 'instance', status: 'available', slot: 'gone', fence: 1 } as const;
   left.push(...Array.from({ length: 150 }, (_, n) => ({ ...one, id: `ledgerhold-7-toy-net-5-toy-1-x-${n}` })));
   // No lease tells of that slot, so nothing of it goes: whatever is in doubt stays.
@@ -50,7 +50,7 @@ test('the step tells no more than a state can hold', async () => {
 
 test('the step leaves no gap between kept sets that is longer than what the ledger forgets', async () => {
   const short = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 10 } };
-  const { ports } = await world(1, 9, 10, 18, 19);
+  const { ports } = await fixture(1, 9, 10, 18, 19);
   const policy = { keep: { keepLast: 1, weekly: 9 }, timeZone: 'UTC' };
   const gaps = async (protocol: typeof toyProtocol, keep: object) => {
     const result = await run({ node }, { ...ports, lookupProtocol: () => protocol, policy: { ...policy, keep } });
@@ -63,7 +63,7 @@ test('the step leaves no gap between kept sets that is longer than what the ledg
 test('sets of an earlier signing key expire if the policy names that key, and are kept otherwise', async () => {
   const before = generateKeys();
   const now = generateKeys();
-  const { vault, ports } = await world();
+  const { vault, ports } = await fixture();
   for (const n of [1, 2, 3]) {
     const keysThen = n === 3 ? now : before;
     await runToyBackup({ vault, keys: keysThen, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });

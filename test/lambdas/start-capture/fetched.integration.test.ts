@@ -8,7 +8,7 @@ import type { Http } from '../../../src/io/http.ts';
 import { noEncryption } from '../../../src/io/no-encryption.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { captureRejection } from '../../support/said.ts';
+import { captureRejection } from '../../support/errors.ts';
 
 const password = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
 const source = {

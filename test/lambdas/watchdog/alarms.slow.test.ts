@@ -5,7 +5,7 @@ import { Fence } from '../../../src/core/names.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 import {
   type AlarmProperties,
   type Datapoint,
@@ -14,14 +14,14 @@ import {
   OTHER_STACK_SCOPES,
   parseAlarmKind,
 } from '../../support/alarms/state.ts';
-import { CREDENTIALS, createWatchedStack } from '../../support/alarms/watched-stack.ts';
 import {
   IDENTITIES,
   IDENTITIES_KEY,
   KEYS,
   startWatchdogFixture,
   type WatchdogFixture,
-} from '../../support/alarms/watched-world.ts';
+} from '../../support/alarms/watchdog-fixture.ts';
+import { CREDENTIALS, createWatchedStack } from '../../support/alarms/watched-stack.ts';
 import {
   buildReading,
   buildToyRun,
@@ -36,28 +36,28 @@ let alarms: ReadonlyMap<string, AlarmProperties>;
 
 beforeAll(() => {
   const { alarms: all } = createWatchedStack('toy-net', { 'toy-1': ['app', 'ledger'] });
-  // What AWS counts itself is watched in test/lib/copies/second-vault.slow.test.ts and test/lib/alarms/counted.slow.test.ts.
+  // What AWS counts itself is watched in test/lib/copies/second-vault.slow.test.ts and test/lib/alarms/retention-and-copies.slow.test.ts.
   const seen = all.filter(({ AlarmName }) => !/(SECOND_VAULT_BEHIND|RETENTION_SILENT)$/.test(AlarmName));
   alarms = new Map(seen.map((alarm) => [alarm.AlarmName.slice(NETWORK.length), alarm]));
 });
 
-let world: WatchdogFixture;
+let fixture: WatchdogFixture;
 beforeEach(async () => {
-  world = await startWatchdogFixture();
+  fixture = await startWatchdogFixture();
 });
-afterEach(() => world.stop());
+afterEach(() => fixture.stop());
 
 const slotOf = (hour: number) => `2026-11-01T${String(hour).padStart(2, '0')}:00:00Z`;
 const sealAt = async (hour: number, readings = healthy) => {
   const now = () => new Date(Date.parse(slotOf(hour)) + 60_000);
-  return runToyBackup({ vault: world.vault, keys: world.keys, now }, slotOf(hour), {}, readings);
+  return runToyBackup({ vault: fixture.vault, keys: fixture.keys, now }, slotOf(hour), {}, readings);
 };
 
 /** A run at this slot that ends with an error, as the workflow ends it. */
 async function failAt(hour: number, error: string) {
   const now = () => new Date(Date.parse(slotOf(hour)) + 60_000);
   const run = buildToyRun(slotOf(hour));
-  const steps = createToySteps({ vault: world.vault, keys: world.keys, now }, run);
+  const steps = createToySteps({ vault: fixture.vault, keys: fixture.keys, now }, run);
   const { fence } = await steps.claim();
   await failRun({ run, fence, failure: { Error: error, Cause: '{"errorMessage":"said so"}' } }, steps.ports);
 }
@@ -86,7 +86,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     RPO,
     async () => {
       await failAt(12, 'VaultUnavailable');
-      world.now = new Date('2026-11-01T14:05:00Z');
+      fixture.now = new Date('2026-11-01T14:05:00Z');
     },
   ],
   [
@@ -94,7 +94,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['CHECK_FAILED'],
     async () => {
       await runToyBackup(
-        { vault: world.vault, keys: world.keys, now: () => new Date('2026-11-02T08:00:00Z') },
+        { vault: fixture.vault, keys: fixture.keys, now: () => new Date('2026-11-02T08:00:00Z') },
         'ahead',
       );
     },
@@ -103,7 +103,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     'nobody begins a slot for 20 minutes',
     ['toy-1_SCHEDULE_SILENT'],
     () => {
-      world.now = new Date('2026-11-01T12:20:00Z');
+      fixture.now = new Date('2026-11-01T12:20:00Z');
     },
   ],
   [
@@ -112,7 +112,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     async () => {
       const now = () => new Date('2026-11-01T12:01:00Z');
       const run = buildToyRun(slotOf(12));
-      const steps = createToySteps({ vault: world.vault, keys: world.keys, now }, run, {
+      const steps = createToySteps({ vault: fixture.vault, keys: fixture.keys, now }, run, {
         ...healthy,
         app: buildReading('app', 'seen', 9),
       });
@@ -124,18 +124,18 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
       );
       const failure = { Error: String(error?.name), Cause: JSON.stringify({ errorMessage: error?.message }) };
       await failRun({ run, fence: Fence.parse(1), failure }, steps.ports);
-      world.now = new Date('2026-11-01T12:10:00Z');
+      fixture.now = new Date('2026-11-01T12:10:00Z');
     },
   ],
   [
     'the newest backup was taken in another order than its ledger demands',
     ['toy-1_ORDER_VIOLATED'],
     async () => {
-      const head = await readManifest(world.vault, 'toy-1', 2);
+      const head = await readManifest(fixture.vault, 'toy-1', 2);
       if (head === undefined) throw new Error('there is no backup');
       const { value, sha256 } = head;
       const reversed = { ...value, seq: 3, previous: sha256, waves: [...value.waves].reverse() };
-      await putSigned(world.vault, world.keys.signer, getManifestKey('toy-1', 3), reversed);
+      await putSigned(fixture.vault, fixture.keys.signer, getManifestKey('toy-1', 3), reversed);
     },
   ],
   [
@@ -143,7 +143,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['toy-1_SET_UNPROVEN'],
     async () => {
       await sealAt(12, { ...healthy, app: { status: 'unknown', reason: 'a new schema' } });
-      world.now = new Date('2026-11-01T12:10:00Z');
+      fixture.now = new Date('2026-11-01T12:10:00Z');
     },
   ],
   [
@@ -151,15 +151,15 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['toy-1_IDENTITIES_MISSING'],
     async () => {
       const now = () => new Date('2026-11-01T12:01:00Z');
-      await runToyBackup({ vault: world.vault, keys: world.keys, now }, slotOf(12), WITH_IDENTITIES);
-      world.now = new Date('2026-11-01T12:10:00Z');
+      await runToyBackup({ vault: fixture.vault, keys: fixture.keys, now }, slotOf(12), WITH_IDENTITIES);
+      fixture.now = new Date('2026-11-01T12:10:00Z');
     },
   ],
   [
     'an artifact of the newest backup is gone',
     ['toy-1_SET_DAMAGED'],
     () => {
-      world.s3.memory.objects.delete(`toy-net/sets/toy-1/runs/${slotOf(8)}/1/app.bin`);
+      fixture.s3.memory.objects.delete(`toy-net/sets/toy-1/runs/${slotOf(8)}/1/app.bin`);
     },
   ],
   [
@@ -176,28 +176,28 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     'a secret that captures sign in with is being deleted',
     ['toy-1_IDENTITY_UNREADABLE'],
     () => {
-      world.account.secrets.set(CREDENTIALS, { deleted: new Date(), versions: { one: ['AWSCURRENT'] } });
+      fixture.account.secrets.set(CREDENTIALS, { deleted: new Date(), versions: { one: ['AWSCURRENT'] } });
     },
   ],
   [
     'the secret of the identities is gone',
     ['toy-1_IDENTITY_UNREADABLE'],
     () => {
-      world.account.secrets.delete(IDENTITIES);
+      fixture.account.secrets.delete(IDENTITIES);
     },
   ],
   [
     'secrets cannot be looked at',
     ['toy-1_IDENTITY_UNREADABLE'],
     () => {
-      world.account.denied.add('DescribeSecret');
+      fixture.account.denied.add('DescribeSecret');
     },
   ],
   [
     'the envelope key is on its way to deletion',
     ['KEY_ENDANGERED'],
     () => {
-      world.account.keys.set(KEYS[1] ?? '', { state: 'PendingDeletion', deletion: new Date('2026-11-08T00:00:00Z') });
+      fixture.account.keys.set(KEYS[1] ?? '', { state: 'PendingDeletion', deletion: new Date('2026-11-08T00:00:00Z') });
     },
   ],
   ...[{ state: 'Disabled' }, { state: 'PendingDeletion', deletion: new Date('2026-11-08T00:00:00Z') }].map(
@@ -205,7 +205,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
       `the key of the secrets that hold identities is ${as.state}`,
       ['KEY_ENDANGERED'],
       () => {
-        world.account.keys.set(IDENTITIES_KEY, as);
+        fixture.account.keys.set(IDENTITIES_KEY, as);
       },
     ],
   ),
@@ -214,25 +214,25 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['KEY_ENDANGERED'],
     () => {
       const key = 'arn:aws:kms:eu-central-1:111111111111:key/database';
-      world.account.keys.set(key, { state: 'Disabled' });
+      fixture.account.keys.set(key, { state: 'Disabled' });
       // More than a page of others', and of another kind.
       for (let n = 1; n <= 120; n += 1) addSnapshot(`theirs-${String(n).padStart(3, '0')}`, {});
       addSnapshot('ledgerhold-7-toy-net-x', { KmsKeyId: key });
-      world.rds.world.quota = 1000;
+      fixture.rds.state.quota = 1000;
     },
   ],
   [
     'keys cannot be looked at',
     ['KEY_ENDANGERED'],
     () => {
-      world.account.denied.add('DescribeKey');
+      fixture.account.denied.add('DescribeKey');
     },
   ],
   [
     '71 of 100 snapshots of clusters are used',
     ['SNAPSHOT_QUOTA'],
     () => {
-      const { clusterSnapshots } = world.rds.world;
+      const { clusterSnapshots } = fixture.rds.state;
       for (let n = 1; n <= 71; n += 1) {
         clusterSnapshots.set(`c-${n}`, { shape: {}, madeAt: 0, course: holdStatus('available') });
       }
@@ -242,14 +242,16 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     'the quota is not told',
     ['SNAPSHOT_QUOTA'],
     () => {
-      world.rds.onCall(({ action }) => (action === 'DescribeAccountAttributes' ? { code: 'AccessDenied' } : undefined));
+      fixture.rds.onCall(({ action }) =>
+        action === 'DescribeAccountAttributes' ? { code: 'AccessDenied' } : undefined,
+      );
     },
   ],
   [
     'the key that signs is on its way to deletion, so that nothing can be proved',
     ['KEY_ENDANGERED', 'WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', ...RPO],
     () => {
-      world.account.keys.set(KEYS[0] ?? '', { state: 'PendingDeletion' });
+      fixture.account.keys.set(KEYS[0] ?? '', { state: 'PendingDeletion' });
     },
   ],
   [
@@ -257,14 +259,14 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT', ...RPO],
     () => {
       for (const operation of ['ListObjectsV2', 'GetObject'] as const) {
-        world.s3.plan(operation, { status: 403, code: 'AccessDenied' }, 1000);
+        fixture.s3.plan(operation, { status: 403, code: 'AccessDenied' }, 1000);
       }
     },
   ],
 ];
 
 const addSnapshot = (id: string, shape: object) =>
-  world.rds.world.snapshots.set(id, {
+  fixture.rds.state.snapshots.set(id, {
     shape: { DBSnapshotIdentifier: id, SnapshotType: 'manual', ...shape },
     madeAt: 0,
     course: holdStatus('available'),
@@ -272,19 +274,19 @@ const addSnapshot = (id: string, shape: object) =>
 
 /** Flips the last bit of the first digit of a member. */
 function damage(key: string, member: string): void {
-  const stored = world.s3.memory.objects.get(`toy-net/${key}`);
+  const stored = fixture.s3.memory.objects.get(`toy-net/${key}`);
   const body = Buffer.from(stored?.body ?? '');
   const at = body.indexOf(`"${member}":`) + member.length + 3;
   if (stored === undefined || at < member.length + 3) throw new Error(`there is no ${member} in ${key}`);
   body.writeUInt8(body.readUInt8(at) ^ 1, at);
-  world.s3.memory.objects.set(`toy-net/${key}`, { ...stored, body });
+  fixture.s3.memory.objects.set(`toy-net/${key}`, { ...stored, body });
 }
 
 describe('the watchdog, with the alarms as they are deployed', () => {
   test('raises none while all is well, and gives each of its alarms a value', async () => {
     await sealAt(4);
     await sealAt(8);
-    const { metrics } = await world.turn();
+    const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([]);
     const blind = [...alarms].filter(([, alarm]) => !metrics.some((point) => matchesAlarmMetric(alarm, point)));
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold')).toEqual([]);
@@ -294,13 +296,13 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     await sealAt(4);
     await sealAt(8);
     await fault();
-    const { metrics } = await world.turn();
+    const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
   test('that has seen no set yet tells no age, and that is an alarm', async () => {
-    world.now = new Date('2026-11-01T08:20:00Z');
-    const { metrics } = await world.turn();
+    fixture.now = new Date('2026-11-01T08:20:00Z');
+    const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());
   });
 
@@ -328,7 +330,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
 
   test('that comes late once wakes nobody', async () => {
     await sealAt(8);
-    const { metrics } = await world.turn();
+    const { metrics } = await fixture.turn();
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 

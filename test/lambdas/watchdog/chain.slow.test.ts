@@ -8,7 +8,7 @@ import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
-import { startWatchdogFixture, type WatchdogFixture } from '../../support/alarms/watched-world.ts';
+import { startWatchdogFixture, type WatchdogFixture } from '../../support/alarms/watchdog-fixture.ts';
 import { CHAIN_NODE, createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import '../../support/no-pauses.ts';
@@ -39,15 +39,15 @@ beforeAll(() => {
     .filter(({ Namespace }) => Namespace === 'Ledgerhold');
 });
 
-let world: WatchdogFixture;
+let fixture: WatchdogFixture;
 let history: Awaited<ReturnType<typeof createHistoryRunner>>;
 beforeEach(async () => {
-  world = await startWatchdogFixture([watched]);
-  const place = { vault: world.vault, keys: world.keys, network: 'toy-net', now: () => world.now };
+  fixture = await startWatchdogFixture([watched]);
+  const place = { vault: fixture.vault, keys: fixture.keys, network: 'toy-net', now: () => fixture.now };
   history = await createHistoryRunner(place, 10);
   await history.run('2026-11-01T08:00:00Z');
 });
-afterEach(() => world.stop());
+afterEach(() => fixture.stop());
 
 const raisedBy = (metrics: readonly Datapoint[]): string[] =>
   alarms
@@ -58,7 +58,7 @@ const raisedBy = (metrics: readonly Datapoint[]): string[] =>
 /** As the operator does, at `at`. */
 const set = (change: { readonly enabled?: boolean; readonly timesADay?: 1 | 2 | 3 | 4 }, at: string) => {
   const ports = {
-    vault: world.vault,
+    vault: fixture.vault,
     clock: { now: () => new Date(at) },
     network: NetworkName.parse('toy-net'),
     by: 'ann',
@@ -67,7 +67,7 @@ const set = (change: { readonly enabled?: boolean; readonly timesADay?: 1 | 2 | 
 };
 
 const remove = (part: string) => {
-  for (const key of world.s3.memory.objects.keys()) if (key.includes(part)) world.s3.memory.objects.delete(key);
+  for (const key of fixture.s3.memory.objects.keys()) if (key.includes(part)) fixture.s3.memory.objects.delete(key);
 };
 
 /** Each fault, by what it is, with every alarm that it raises and no other. */
@@ -79,7 +79,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     ['CONSENSUS_STALLED'],
     async () => {
       history.stall();
-      world.now = new Date('2026-11-01T12:01:00Z');
+      fixture.now = new Date('2026-11-01T12:01:00Z');
       await history.run('2026-11-01T12:00:00Z').catch(() => {});
     },
   ],
@@ -116,7 +116,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     async () => {
       history.node.chain = await extendChain(history.node.chain, 10, buildBranch(5, 1));
       history.freezeValidator(9);
-      world.now = new Date('2026-11-01T12:01:00Z');
+      fixture.now = new Date('2026-11-01T12:01:00Z');
       await history.run('2026-11-01T12:00:00Z').catch(() => {});
     },
   ],
@@ -124,14 +124,14 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     'nobody begins a slot for 20 minutes',
     ['SCHEDULE_SILENT'],
     () => {
-      world.now = new Date('2026-11-01T12:20:00Z');
+      fixture.now = new Date('2026-11-01T12:20:00Z');
     },
   ],
   [
     'no run has been sealed for longer than one and a half periods',
     ['SCHEDULE_SILENT', 'chain_RPO_EXCEEDED'],
     () => {
-      world.now = new Date('2026-11-01T17:30:00Z');
+      fixture.now = new Date('2026-11-01T17:30:00Z');
     },
   ],
   [
@@ -139,7 +139,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     [],
     async () => {
       await set({ enabled: false }, '2026-11-01T09:00:00Z');
-      world.now = new Date('2026-11-02T09:30:00Z');
+      fixture.now = new Date('2026-11-02T09:30:00Z');
     },
   ],
   [
@@ -147,7 +147,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     [],
     async () => {
       await set({ timesADay: 1 }, '2026-11-01T09:00:00Z');
-      world.now = new Date('2026-11-01T17:30:00Z');
+      fixture.now = new Date('2026-11-01T17:30:00Z');
     },
   ],
   [
@@ -155,7 +155,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     ['SCHEDULE_SILENT', 'chain_RPO_EXCEEDED'],
     async () => {
       await set({ timesADay: 1 }, '2026-11-01T09:00:00Z');
-      world.now = new Date('2026-11-02T21:30:00Z');
+      fixture.now = new Date('2026-11-02T21:30:00Z');
     },
   ],
   [
@@ -164,7 +164,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     async () => {
       await set({ enabled: false }, '2026-11-01T09:00:00Z');
       await set({ enabled: true }, '2026-11-08T09:00:00Z');
-      world.now = new Date('2026-11-08T10:00:00Z');
+      fixture.now = new Date('2026-11-08T10:00:00Z');
     },
   ],
   [
@@ -173,7 +173,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     async () => {
       await set({ enabled: false }, '2026-11-01T09:00:00Z');
       await set({ enabled: true }, '2026-11-08T09:00:00Z');
-      world.now = new Date('2026-11-08T19:00:00Z');
+      fixture.now = new Date('2026-11-08T19:00:00Z');
     },
   ],
   [
@@ -192,17 +192,17 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
 describe('the watchdog over a chain', () => {
   test.each(faults)('%s: %j', async (_, expected, act) => {
     await act();
-    const { metrics } = await world.turn();
+    const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
   test('a stall is over with the next run that is sealed', async () => {
     history.stall();
     await history.run('2026-11-01T08:02:00Z').catch(() => {});
-    history = await createHistoryRunner({ ...history, network: 'toy-net', now: () => world.now }, 10);
+    history = await createHistoryRunner({ ...history, network: 'toy-net', now: () => fixture.now }, 10);
     history.node.chain = await extendChain(history.node.chain, 10, buildBranch(3, 1));
-    world.now = new Date('2026-11-01T12:01:00Z');
+    fixture.now = new Date('2026-11-01T12:01:00Z');
     await history.run('2026-11-01T12:00:00Z');
-    expect(raisedBy((await world.turn()).metrics)).toEqual([]);
+    expect(raisedBy((await fixture.turn()).metrics)).toEqual([]);
   });
 });

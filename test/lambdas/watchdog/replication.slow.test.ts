@@ -5,7 +5,7 @@ import { watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { emitRdsReplicationFaultCount } from '../../../lambdas/watchdog/watch-replication.ts';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { createTopologyReader } from '../../../src/aws/replication/topology.ts';
+import { createTopologyReader } from '../../../src/aws/replication-topology.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';

@@ -60,7 +60,7 @@ function recorded() {
   return { values, log, gauges, journal };
 }
 
-function world(vault: WatchedVault) {
+function fixture(vault: WatchedVault) {
   const { values, log, gauges, journal } = recorded();
   const ports: WatchdogPorts = {
     vault,
@@ -93,7 +93,7 @@ describe('a turn of the watchdog', () => {
   test('measures the age of each component since its capture began, and says what it could not', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
-    const { values, turn } = world(vault);
+    const { values, turn } = fixture(vault);
     expect(await turn(['toy-1'])).toEqual({ watched: 1, unreadable: 0 });
     expect(Object.fromEntries(values)).toEqual({
       'RpoAge toy-1 app': 540,
@@ -122,7 +122,7 @@ describe('a turn of the watchdog', () => {
     // Half an hour before the next one.
     const now = () => new Date(Date.parse(slot) + 12_600_000);
     const silence = async (vault: WatchedVault) => {
-      const { values, ports } = world(vault);
+      const { values, ports } = fixture(vault);
       await run(input, { ...ports, clock: { now } });
       return values.get('ScheduleSilence toy-1');
     };
@@ -135,7 +135,7 @@ describe('a turn of the watchdog', () => {
     const vault = new WatchedVault();
     for (const node of ['toy-1', 'toy-2', 'toy-3']) await seal(vault, node, SLOT);
     vault.refused = 'toy-2';
-    const { values, log, turn } = world(vault);
+    const { values, log, turn } = fixture(vault);
     expect(await turn(['toy-1', 'toy-2', 'toy-3'])).toEqual({ watched: 2, unreadable: 1 });
     expect([...values.keys()].filter((key) => key.includes('toy-2'))).toEqual([]);
     expect([values.get('RpoAge toy-1 app'), values.get('RpoAge toy-3 ledger')]).toEqual([540, 540]);
@@ -147,7 +147,7 @@ describe('a turn of the watchdog', () => {
   test('fails after all else was measured if what it met is no error of ours', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
-    const { values, turn } = world(vault);
+    const { values, turn } = fixture(vault);
     const bug = new TypeError('a bug');
     await expect(turn(['toy-1'], { findKeyProblem: () => Promise.reject(bug), keys: ['key'] })).rejects.toBe(bug);
     expect(values.get('NodesWatched')).toBe(1);
@@ -157,7 +157,7 @@ describe('a turn of the watchdog', () => {
   test('holds no set for proven whose key is not the one that KMS gives', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
-    const { values, turn } = world(vault);
+    const { values, turn } = fixture(vault);
     await turn(['toy-1'], { publicKeyPem: async () => generateKeys().publicKey });
     expect(values.has('RpoAge toy-1 app')).toBe(false);
     expect(values.get('Damages toy-1')).toBe(1);
@@ -168,7 +168,7 @@ describe('a turn of the watchdog', () => {
     await seal(vault, 'toy-1', '2026-11-01T04:00:00Z');
     await seal(vault, 'toy-1', SLOT);
     vault.objects.delete(`sets/toy-1/runs/${SLOT}/1/app.bin`);
-    const { values, turn } = world(vault);
+    const { values, turn } = fixture(vault);
     await turn(['toy-1']);
     expect(values.get('RpoAge toy-1 app')).toBe(540 + 14_400);
   });
@@ -177,7 +177,7 @@ describe('a turn of the watchdog', () => {
     const vault = new WatchedVault();
     const at = (time: string) => ({ vault, keys, now: () => new Date(time) });
     await createToySteps(at('2026-11-01T08:01:00Z'), buildToyRun(SLOT)).claim();
-    const { values, turn } = world(vault);
+    const { values, turn } = fixture(vault);
     await turn(['toy-1']);
     expect(values.get('RunningFor toy-1')).toBe(600);
     await turn(['toy-1'], { clock: { now: () => new Date('2026-11-01T08:16:01Z') } });
@@ -202,7 +202,7 @@ describe('a turn of the watchdog', () => {
     await steps.claim();
     await steps.capture();
     await steps.seal();
-    const { values, log, turn } = world(vault);
+    const { values, log, turn } = fixture(vault);
     await turn(['toy-1']);
     expect(values.get('Damages toy-1')).toBe(2);
     expect(log.join('\n')).toContain('SNAPSHOT_MISSING');
@@ -226,7 +226,7 @@ describe('a turn of the watchdog', () => {
     await steps.claim();
     await steps.capture();
     await steps.seal();
-    const { values, ports } = world(vault);
+    const { values, ports } = fixture(vault);
     const nodes = [WatchedNode.parse({ ...watched('toy-1'), identities: 'arn:secret' })];
     const at = (time: string, current: string) =>
       run(
@@ -254,7 +254,7 @@ describe('a turn of the watchdog', () => {
       endedAt: '2026-11-01T07:10:00.000Z',
     } as unknown as Parameters<typeof recordDrill>[2];
     await recordDrill(vault, keys.signer, drill);
-    const { values, turn } = world(vault);
+    const { values, turn } = fixture(vault);
     await turn(['toy-1']);
     expect([values.get('DrillAge toy-1'), values.get('DrillFailed toy-1')]).toEqual([3600, 1]);
     await recordDrill(vault, generateKeys().signer, drill);
@@ -267,7 +267,7 @@ describe('a turn of the watchdog', () => {
     const vault = new WatchedVault();
     const many = Array.from({ length: 15 }, (_, n) => `toy-${n + 1}`);
     for (const node of many) await seal(vault, node, SLOT);
-    const { turn } = world(vault);
+    const { turn } = fixture(vault);
     vault.calls.clear();
     vault.pause = 1;
     await turn(many);

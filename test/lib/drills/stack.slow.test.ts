@@ -9,7 +9,7 @@ import { listRolePermissions } from '../../../scripts/role-permissions.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
 import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
-import { createDrillFixture } from '../../support/drills/world.ts';
+import { createDrillFixture } from '../../support/drills/fixture.ts';
 import { ACCOUNT, type Call, createIamSimulator, type Iam, REGION } from '../../support/iam.ts';
 import { whole } from '../../support/sets/toy-sets.ts';
 
@@ -182,11 +182,11 @@ describe('the roles of a drill', () => {
   });
 
   test('read in the vault all that a drill asks for', async () => {
-    const world = createDrillFixture();
-    await world.seal('2026-11-01T00:00:00Z');
-    await world.drill();
-    world.days(40);
-    await world.drill();
+    const fixture = createDrillFixture();
+    await fixture.seal('2026-11-01T00:00:00Z');
+    await fixture.drill();
+    fixture.days(40);
+    await fixture.drill();
     const kms = createBackupKmsMock();
     const files = createDrillFixture({ decrypt: kms.decrypt });
     await sealWithFiles(files, whole, kms.encryption);
@@ -198,7 +198,7 @@ describe('the roles of a drill', () => {
       drillOpen: 'DrillOpen',
     };
     for (const [step, role] of Object.entries(roles)) {
-      const keys = [...(world.reads.get(step) ?? []), ...(files.reads.get(step) ?? [])];
+      const keys = [...(fixture.reads.get(step) ?? []), ...(files.reads.get(step) ?? [])];
       expect(keys.length).toBeGreaterThan(1);
       const denied: string[] = [];
       for (const key of keys) {

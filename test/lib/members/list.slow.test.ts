@@ -116,8 +116,8 @@ describe('a Lambda that goes by the list', () => {
           AWS_ENDPOINT_URL_S3: s3.endpoint,
         },
       });
-      const told = JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
-      expect(told).toEqual(['NotRegistered', 'NotRegistered', 'NotYourMember', 'NotYourMember']);
+      const parsed = JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
+      expect(parsed).toEqual(['NotRegistered', 'NotRegistered', 'NotYourMember', 'NotYourMember']);
     } finally {
       await s3.stop();
     }

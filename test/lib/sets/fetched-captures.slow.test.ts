@@ -11,8 +11,8 @@ import { NetworkName } from '../../../src/core/names.ts';
 import { computeCaptureEnvironmentBytes } from '../../../src/core/snapshots/capture-environment.ts';
 
 const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
-const told = { settings: { blockchain: 'chain-1', user: 'backup' }, secrets: { password: ARN } };
-const keys = { fetched: { protocol: 'multichain', at: 'http://10.0.0.5:6446', ...told, private: true as const } };
+const source = { settings: { blockchain: 'chain-1', user: 'backup' }, secrets: { password: ARN } };
+const keys = { fetched: { protocol: 'multichain', at: 'http://10.0.0.5:6446', ...source, private: true as const } };
 const captures = { master: { keys } };
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
 

@@ -26,7 +26,7 @@ import { readDocument } from '../../../src/vault/documents.ts';
 import { getManifestKey, getReceiptKey } from '../../../src/vault/layout.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { captureRejection, dumpError } from '../../support/said.ts';
+import { captureRejection, dumpError } from '../../support/errors.ts';
 import { buildIdentitiesDump } from '../../support/sets/identities.ts';
 import {
   buildReading,
@@ -125,99 +125,99 @@ const current = ({ secrets }: ReturnType<typeof deployed>) => secrets.holderOf(S
 
 describe('identities of a deployed node', () => {
   test('become current when their set is sealed, and the receipt says which version they are', async () => {
-    const world = deployed();
-    const placeholder = current(world);
-    expect(await world.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
-    const notes = await world.notesOf('s1');
+    const fixture = deployed();
+    const placeholder = current(fixture);
+    expect(await fixture.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
+    const notes = await fixture.notesOf('s1');
     expect(notes).toMatchObject({
       'secret.name': SECRET,
-      'secret.versionId': current(world),
+      'secret.versionId': current(fixture),
       'secret.replaces': placeholder,
       'secret.form': 'gzip',
       class: 'plaintext',
     });
-    expect(world.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
+    expect(fixture.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });
 
   test('from A to B and back to A make A current again', async () => {
-    const world = deployed();
+    const fixture = deployed();
     const a = buildIdentitiesDump('a');
     const b = { ...a, keys: buildIdentitiesDump('b').keys };
     const held: unknown[] = [];
     for (const [slot, dump] of Object.entries({ s1: a, s2: b, s3: a })) {
-      world.validator.says = dump;
-      await world.backup(slot);
-      held.push((world.secrets.valueOf(SECRET, current(world)) as { sha256: string }).sha256);
+      fixture.validator.says = dump;
+      await fixture.backup(slot);
+      held.push((fixture.secrets.valueOf(SECRET, current(fixture)) as { sha256: string }).sha256);
     }
     expect(held[0]).toBe(held[2]);
     expect(held[0]).not.toBe(held[1]);
-    expect(world.secrets.labelsOf(SECRET)).toEqual(['AWSCURRENT', 'AWSPREVIOUS', CANDIDATE]);
+    expect(fixture.secrets.labelsOf(SECRET)).toEqual(['AWSCURRENT', 'AWSPREVIOUS', CANDIDATE]);
   });
 
   test.each([
     ['an HTML page', '<html>maintenance</html>'],
     ['identities without keys', { ...buildIdentitiesDump('a'), keys: [] }],
   ])('are not stored anywhere when the validator answers with %s', async (_, says) => {
-    const world = deployed();
-    const placeholder = current(world);
-    world.validator.says = says;
+    const fixture = deployed();
+    const placeholder = current(fixture);
+    fixture.validator.says = says;
     // The databases are sealed all the same.
-    const { sealManifest } = await world.backup('s1');
+    const { sealManifest } = await fixture.backup('s1');
     expect(sealManifest).toMatchObject({ set: 'toy-1/1', verdict: 'proven' });
-    expect(await world.notesOf('s1')).toMatchObject({ absent: 'missing', error: 'NotIdentities' });
-    expect([current(world), world.secrets.countOf(SECRET)]).toEqual([placeholder, 1]);
-    expect([...world.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
+    expect(await fixture.notesOf('s1')).toMatchObject({ absent: 'missing', error: 'NotIdentities' });
+    expect([current(fixture), fixture.secrets.countOf(SECRET)]).toEqual([placeholder, 1]);
+    expect([...fixture.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
   });
 
   test('stay current while later sets have none, and are followed by the next that come', async () => {
-    const world = deployed();
-    const identities = world.validator.says;
-    await world.backup('s1');
-    const first = current(world);
-    world.validator.says = '<html>maintenance</html>';
-    expect(await world.backup('s2')).toMatchObject({ promoteIdentities: { promoted: [] } });
-    expect(current(world)).toBe(first);
-    expect(await world.notesOf('s2')).toMatchObject({ lastIn: 'toy-1/1' });
-    world.validator.says = identities;
-    expect(await world.backup('s3')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
+    const fixture = deployed();
+    const identities = fixture.validator.says;
+    await fixture.backup('s1');
+    const first = current(fixture);
+    fixture.validator.says = '<html>maintenance</html>';
+    expect(await fixture.backup('s2')).toMatchObject({ promoteIdentities: { promoted: [] } });
+    expect(current(fixture)).toBe(first);
+    expect(await fixture.notesOf('s2')).toMatchObject({ lastIn: 'toy-1/1' });
+    fixture.validator.says = identities;
+    expect(await fixture.backup('s3')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
   });
 
   test('that cannot be copied into the secret are in the set, and cost no database its backup', async () => {
-    const world = deployed();
-    world.secrets.mock.on(PutSecretValueCommand).rejects(gone());
-    expect(await world.backup('s1')).toMatchObject({
+    const fixture = deployed();
+    fixture.secrets.mock.on(PutSecretValueCommand).rejects(gone());
+    expect(await fixture.backup('s1')).toMatchObject({
       sealManifest: { verdict: 'proven' },
       promoteIdentities: { promoted: [] },
     });
-    expect(await world.notesOf('s1')).toMatchObject({ class: 'plaintext' });
+    expect(await fixture.notesOf('s1')).toMatchObject({ class: 'plaintext' });
   });
 
   test('that are kept elsewhere are asked of nobody, and the set says where', async () => {
-    const world = deployed({ keptIdentities: { keptElsewhere: 'in the safe' } });
-    expect(await world.backup('s1')).toMatchObject({ sealManifest: { verdict: 'proven' } });
-    expect(await world.notesOf('s1')).toEqual({ absent: 'kept-elsewhere', why: 'in the safe' });
-    expect(world.asked).toEqual([]);
+    const fixture = deployed({ keptIdentities: { keptElsewhere: 'in the safe' } });
+    expect(await fixture.backup('s1')).toMatchObject({ sealManifest: { verdict: 'proven' } });
+    expect(await fixture.notesOf('s1')).toEqual({ absent: 'kept-elsewhere', why: 'in the safe' });
+    expect(fixture.asked).toEqual([]);
   });
 
   test('stay a candidate when the set is not sealed', async () => {
-    const world = deployed();
-    const placeholder = current(world);
-    world.readings['app'] = buildReading('app', 'seen', 99);
-    expect(await captureRejection(world.backup('s1'))).toMatchObject({ name: 'OrderViolated' });
-    expect(current(world)).toBe(placeholder);
-    expect(world.secrets.labelsOf(SECRET)).toEqual(['AWSCURRENT', CANDIDATE]);
-    Object.assign(world.readings, healthy);
-    await world.backup('s2');
-    expect(current(world)).toBe((await world.notesOf('s2'))['secret.versionId']);
+    const fixture = deployed();
+    const placeholder = current(fixture);
+    fixture.readings['app'] = buildReading('app', 'seen', 99);
+    expect(await captureRejection(fixture.backup('s1'))).toMatchObject({ name: 'OrderViolated' });
+    expect(current(fixture)).toBe(placeholder);
+    expect(fixture.secrets.labelsOf(SECRET)).toEqual(['AWSCURRENT', CANDIDATE]);
+    Object.assign(fixture.readings, healthy);
+    await fixture.backup('s2');
+    expect(current(fixture)).toBe((await fixture.notesOf('s2'))['secret.versionId']);
   });
 
   test('are in no state, receipt or event of the run', async () => {
-    const world = deployed();
+    const fixture = deployed();
     const dump = buildIdentitiesDump('a');
-    world.validator.says = dump;
-    const state = await world.backup('s1');
-    const documents = [...world.vault.objects.values()].map((bytes) => Buffer.from(bytes).toString('latin1'));
-    const everything = JSON.stringify([state, world.seen]) + documents.join('\n');
+    fixture.validator.says = dump;
+    const state = await fixture.backup('s1');
+    const documents = [...fixture.vault.objects.values()].map((bytes) => Buffer.from(bytes).toString('latin1'));
+    const everything = JSON.stringify([state, fixture.seen]) + documents.join('\n');
     for (const { keyPair } of dump.keys as { keyPair: string }[]) expect(everything).not.toContain(keyPair);
     expect(everything).not.toContain('hunter2');
     expect(everything).toContain('secret.versionId');
@@ -226,41 +226,41 @@ describe('identities of a deployed node', () => {
 
 describe('the promotion', () => {
   test('has nothing to do for a node without identities', async () => {
-    const world = deployed();
-    const before = current(world);
-    expect(await world.backup('s1', ['app', 'ledger'])).toMatchObject({ promoteIdentities: { promoted: [] } });
-    expect(current(world)).toBe(before);
+    const fixture = deployed();
+    const before = current(fixture);
+    expect(await fixture.backup('s1', ['app', 'ledger'])).toMatchObject({ promoteIdentities: { promoted: [] } });
+    expect(current(fixture)).toBe(before);
   });
 
   test('may be repeated, and does not bring back what a later run has replaced', async () => {
-    const world = deployed();
-    const { sealManifest: first } = await world.backup('s1');
+    const fixture = deployed();
+    const { sealManifest: first } = await fixture.backup('s1');
     const { manifest, seq } = first as { manifest: never; seq: never };
-    const again = () => runPromote({ node: 'toy-1' as never, seq, manifest }, world.promotePorts);
+    const again = () => runPromote({ node: 'toy-1' as never, seq, manifest }, fixture.promotePorts);
     expect(await again()).toEqual({ promoted: [SECRET] });
-    await world.backup('s2');
-    const newest = current(world);
+    await fixture.backup('s2');
+    const newest = current(fixture);
     expect(await captureRejection(again())).toMatchObject({ name: 'PromotionOvertaken' });
-    expect(current(world)).toBe(newest);
+    expect(current(fixture)).toBe(newest);
   });
 
   test('believes no receipt and no manifest but those that were sealed', async () => {
-    const world = deployed();
-    const { sealManifest: sealed } = await world.backup('s1');
+    const fixture = deployed();
+    const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };
-    const before = current(world);
-    const promoteAgain = () => runPromote({ node: 'toy-1' as never, seq, manifest }, world.promotePorts);
+    const before = current(fixture);
+    const promoteAgain = () => runPromote({ node: 'toy-1' as never, seq, manifest }, fixture.promotePorts);
     const receipt = getReceiptKey({ node: 'toy-1', slot: 's1', fence: 1 }, 'identities', 'end');
     for (const key of [receipt, getManifestKey('toy-1', 1)]) {
-      const bytes = world.vault.objects.get(key) ?? Buffer.alloc(0);
-      world.vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('00:00.000Z', '00:01.000Z')));
+      const bytes = fixture.vault.objects.get(key) ?? Buffer.alloc(0);
+      fixture.vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('00:00.000Z', '00:01.000Z')));
       const error = await captureRejection(promoteAgain());
       expect(error).toMatchObject({ name: 'ChainDamaged' });
       expect(dumpError(error)).toContain(key);
-      world.vault.objects.delete(key);
+      fixture.vault.objects.delete(key);
       expect(await captureRejection(promoteAgain())).toMatchObject({ name: 'ChainDamaged' });
-      world.vault.objects.set(key, bytes);
+      fixture.vault.objects.set(key, bytes);
     }
-    expect(current(world)).toBe(before);
+    expect(current(fixture)).toBe(before);
   });
 });

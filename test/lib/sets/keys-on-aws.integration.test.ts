@@ -25,8 +25,8 @@ import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
+import { captureRejection, dumpError } from '../../support/errors.ts';
 import { password, startOwner } from '../../support/multichain.ts';
-import { captureRejection, dumpError } from '../../support/said.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 

@@ -9,7 +9,7 @@ import { readManifest } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createSeededRandom } from '../../support/numbers.ts';
 import { listSeeds } from '../../support/seeds.ts';
-import { COMPONENTS, createSeededFixture, protocol, type SeededFixture } from '../../support/sets/seeded-world.ts';
+import { COMPONENTS, createSeededFixture, protocol, type SeededFixture } from '../../support/sets/seeded-fixture.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -81,10 +81,10 @@ async function passing<T>(done: Promise<T>): Promise<T> {
   return done;
 }
 
-async function execute(world: SeededFixture, slot: string, id: string, again: Again[] = []): Promise<string> {
+async function execute(fixture: SeededFixture, slot: string, id: string, again: Again[] = []): Promise<string> {
   counts.executions += 1;
   try {
-    const state = (await backup(world, again).run({ run: runOf(slot) }, { executionId: id })) as Record<
+    const state = (await backup(fixture, again).run({ run: runOf(slot) }, { executionId: id })) as Record<
       string,
       unknown
     >;
@@ -102,15 +102,15 @@ const imageOf = ({ vault }: SeededFixture) =>
   [...vault.objects].map(([key, body]) => `${key} ${Buffer.from(body).toString('base64')}`).toSorted();
 
 /** Every manifest is proven, of one slot each, and cites nothing of another attempt. */
-async function holdLaws(world: SeededFixture): Promise<number> {
-  expect(world.broken).toEqual([]);
-  const options = { vault: world.vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
+async function holdLaws(fixture: SeededFixture): Promise<number> {
+  expect(fixture.broken).toEqual([]);
+  const options = { vault: fixture.vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
   const { status, sets, findings } = await verifyVault({ ...options, depth: 'bytes' });
-  const told = [...findings, ...sets.flatMap((set) => set.findings)].filter(({ level }) => level !== 'note');
-  if (sets.length > 0) expect({ status, told }).toEqual({ status: 'proven', told: [] });
+  const problems = [...findings, ...sets.flatMap((set) => set.findings)].filter(({ level }) => level !== 'note');
+  if (sets.length > 0) expect({ status, problems }).toEqual({ status: 'proven', problems: [] });
   const slots: string[] = [];
   for (const [n] of sets.entries()) {
-    const { value } = (await readManifest(world.vault, world.node, n + 1)) ?? {};
+    const { value } = (await readManifest(fixture.vault, fixture.node, n + 1)) ?? {};
     slots.push(value?.slot ?? '');
     const prefix = `sets/toy-1/runs/${value?.slot}/${value?.fence}/`;
     for (const { artifacts } of value?.components ?? []) {
@@ -125,44 +125,44 @@ async function live(seed: number): Promise<void> {
   const given = createSeededRandom(seed);
   Math.random = given.next;
   jest.setSystemTime(new Date('2026-11-01T00:00:00Z'));
-  const world = createSeededFixture(given, keys, NodeName.parse('toy-1'));
+  const fixture = createSeededFixture(given, keys, NodeName.parse('toy-1'));
   const again: Again[] = [];
   const slot = '2026-11-01T00:00:00Z';
   for (let round = 0; round < 1 + given.below(3); round += 1) {
     const five = given.chance(0.1) ? 5 : 1 + given.below(2);
-    const started = Array.from({ length: five }, (_, n) => execute(world, slot, `run-${round}-${n}`, again));
-    const vandal = setTimeout(world.deleteOne, given.chance(0.15) ? given.below(3_600_000) : 2_000_000_000);
+    const started = Array.from({ length: five }, (_, n) => execute(fixture, slot, `run-${round}-${n}`, again));
+    const vandal = setTimeout(fixture.deleteOne, given.chance(0.15) ? given.below(3_600_000) : 2_000_000_000);
     await passing(Promise.all(started));
     clearTimeout(vandal);
-    await holdLaws(world);
+    await holdLaws(fixture);
     jest.setSystemTime(Date.now() + given.one([1, 60, 1200, 86_400]) * 1000);
   }
-  await redrive(world, given, again);
-  await heal(world, slot);
+  await redrive(fixture, given, again);
+  await heal(fixture, slot);
 }
 
 /** Steps of runs that are long over are called again, with what they were given then. */
-async function redrive(world: SeededFixture, given: ReturnType<typeof createSeededRandom>, again: readonly Again[]) {
+async function redrive(fixture: SeededFixture, given: ReturnType<typeof createSeededRandom>, again: readonly Again[]) {
   for (const call of again.filter(() => given.chance(0.1))) {
     counts.redriven += 1;
     await call().catch(() => undefined);
   }
-  await holdLaws(world);
+  await holdLaws(fixture);
 }
 
 /** Without faults the next slot is sealed; and whatever is sealed stays as it is when its slot is run again. */
-async function heal(world: SeededFixture, slot: string) {
-  world.heal();
+async function heal(fixture: SeededFixture, slot: string) {
+  fixture.heal();
   jest.setSystemTime(Date.now() + 3_600_000);
-  expect(await passing(execute(world, '2026-11-03T00:00:00Z', 'next'))).toBe('sealed');
-  const first = await passing(execute(world, slot, 'first again'));
+  expect(await passing(execute(fixture, '2026-11-03T00:00:00Z', 'next'))).toBe('sealed');
+  const first = await passing(execute(fixture, slot, 'first again'));
   expect(['sealed', 'nothing to do']).toContain(first);
-  const image = imageOf(world);
-  const calls = world.rds.log.length;
-  expect(await passing(execute(world, slot, 'and again'))).toBe('nothing to do');
-  expect(imageOf(world)).toEqual(image);
-  expect(world.rds.log).toHaveLength(calls);
-  expect(await holdLaws(world)).toBe(2);
+  const image = imageOf(fixture);
+  const calls = fixture.rds.log.length;
+  expect(await passing(execute(fixture, slot, 'and again'))).toBe('nothing to do');
+  expect(imageOf(fixture)).toEqual(image);
+  expect(fixture.rds.log).toHaveLength(calls);
+  expect(await holdLaws(fixture)).toBe(2);
 }
 
 test('whatever fails, no snapshot is made before its predecessors were seen, and every set is whole', async () => {

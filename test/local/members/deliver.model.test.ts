@@ -16,7 +16,7 @@ import { readMembers, updateMember } from '../../../src/vault/members/members.ts
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
-import { PROGRAM } from '../../support/cli/world.ts';
+import { PROGRAM } from '../../support/cli/fixture.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
@@ -31,15 +31,15 @@ const DOWN = ['bank-c', 'bank-d'] as const;
 const SHARED = /^(chain\/|keys\/|format\.json)/;
 
 /** A history by the real steps, and its objects run by run, in the order in which they were written. */
-let world: HistoryFixture;
+let fixture: HistoryFixture;
 const stages: (readonly [string, Uint8Array])[][] = [];
 beforeAll(async () => {
-  world = await createHistoryFixture(8);
-  const { vault, node } = world;
+  fixture = await createHistoryFixture(8);
+  const { vault, node } = fixture;
   for (const slot of ['one', 'two', 'three', 'four']) {
     const before = new Set(vault.objects.keys());
     if (stages.length > 0) node.chain = await extendChain(node.chain, node.chain.blocks.length, buildBranch(6, 1));
-    await world.run(slot);
+    await fixture.run(slot);
     stages.push([...vault.objects].filter(([key]) => !before.has(key)));
   }
 });
@@ -123,7 +123,7 @@ class Run {
   async prove(member: string): Promise<void> {
     const vault = createFolderVault(this.share(member));
     if ((await vault.stat('chain/consortium/manifests/00000001.json')) === undefined) return;
-    const proof = { vault, publicKeys: [world.keys.publicKey], lookupProtocol: getProtocol, depth: 'bytes' } as const;
+    const proof = { vault, publicKeys: [fixture.keys.publicKey], lookupProtocol: getProtocol, depth: 'bytes' } as const;
     const { status, findings, chains } = await verifyVault(proof);
     const all = [...findings, ...chains.flatMap((chain) => chain.findings)];
     expect({ member, status, bad: all.filter(({ level }) => level !== 'note') }).toEqual({
@@ -191,7 +191,7 @@ class Run {
 
   async deliver(): Promise<void> {
     const members = (await readMembers(this.#vault)).members.map(({ value }) => value);
-    const ports = { ...this.#registry, signer: world.keys.signer, signal: AbortSignal.any([]) };
+    const ports = { ...this.#registry, signer: fixture.keys.signer, signal: AbortSignal.any([]) };
     const ends = await deliverOrThrow(ports, members);
     expect(ends.map(({ outcome, fault }) => ({ outcome, fault }))).toEqual(ends.map(() => ({ outcome: 'whole' })));
   }
@@ -208,7 +208,7 @@ describe('delivery into folders, by a program that is killed', () => {
       const random = createSeededRandom(seed);
       const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-deliver-'));
       await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
-      await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
+      await writeFile(join(cwd, 'signing-key.pem'), fixture.keys.privateKey, { mode: 0o600 });
       const run = new Run(cwd, random);
       try {
         await run.grow();

@@ -80,11 +80,11 @@ describe('a chain file that is copied from the vault’s folder', () => {
       [undefined, 'NoSuchKey'],
       [Buffer.from('as it was forged'), 'HistoryDamaged'],
     ] as const) {
-      const world = await besideAVault();
-      if (there !== undefined) await world.provide(item.key, there);
-      await expect(put(world)).rejects.toMatchObject({ name });
-      expect(await world.held(item.key)).toBeUndefined();
-      await world.cleanup();
+      const fixture = await besideAVault();
+      if (there !== undefined) await fixture.provide(item.key, there);
+      await expect(put(fixture)).rejects.toMatchObject({ name });
+      expect(await fixture.held(item.key)).toBeUndefined();
+      await fixture.cleanup();
     }
   });
 
@@ -120,7 +120,7 @@ describe('a folder that is changed after its check', () => {
   async function* body() {
     yield bytes;
   }
-  const world = async () => {
+  const fixture = async () => {
     const path = await mkdtemp(join(tmpdir(), 'a-'));
     const elsewhere = await mkdtemp(join(tmpdir(), 'b-'));
     const open = () => createFolderDestination(path, 'acme', 'bank-a', { wasSound: true });
@@ -136,7 +136,7 @@ describe('a folder that is changed after its check', () => {
   test.each(['ledgerhold', 'ledgerhold/acme', 'ledgerhold/acme/bank-a'])(
     'a link in the place of %s is refused by every put, of a delivery under way and of the next one',
     async (below) => {
-      const { path, elsewhere, open, put, all, cleanup } = await world();
+      const { path, elsewhere, open, put, all, cleanup } = await fixture();
       const underWay = open();
       await put(underWay, 'chain/n/1');
       // Have seen the folder, and put nothing yet.
@@ -169,7 +169,7 @@ describe('a folder that is changed after its check', () => {
     ['chain/n', 'chain/n/2', 0],
     ['chain', 'chain/n/2', 0],
   ])('a file in the place of the folder %s is the member’s fault, by name', async (folder, key, found) => {
-    const { path, open, put, cleanup } = await world();
+    const { path, open, put, cleanup } = await fixture();
     const share = join(path, 'ledgerhold/acme/bank-a');
     await rm(join(share, folder), { recursive: true, force: true });
     await mkdir(dirname(join(share, folder)), { recursive: true });
@@ -180,14 +180,14 @@ describe('a folder that is changed after its check', () => {
   });
 
   test('a folder in the place of a file is the member’s fault, by name', async () => {
-    const { path, open, put, cleanup } = await world();
+    const { path, open, put, cleanup } = await fixture();
     await mkdir(join(path, 'ledgerhold/acme/bank-a/chain/n/2'), { recursive: true });
     await expect(put(open(), 'chain/n/2')).rejects.toMatchObject({ fault: { name: 'IN_THE_WAY' } });
     await cleanup();
   });
 
   test('a check finds that nothing can be written any more, though its canary is there', async () => {
-    const { path, open, cleanup } = await world();
+    const { path, open, cleanup } = await fixture();
     const unfinished = join(path, 'ledgerhold/acme/bank-a/.ledgerhold-tmp');
     await rm(unfinished, { recursive: true });
     // Whoever runs this may write anywhere: a link that leads nowhere stops everybody.
@@ -197,7 +197,7 @@ describe('a folder that is changed after its check', () => {
   });
 
   test('a link below the share is not followed either', async () => {
-    const { path, elsewhere, open, put, all, cleanup } = await world();
+    const { path, elsewhere, open, put, all, cleanup } = await fixture();
     const underWay = open();
     await put(underWay, 'chain/n/1');
     const chain = join(path, getMemberPrefix('acme', 'bank-a'), 'chain');
@@ -211,7 +211,7 @@ describe('a folder that is changed after its check', () => {
   });
 
   test('a disk that goes away under way is not made anew beneath its mount', async () => {
-    const { path, open, put, cleanup } = await world();
+    const { path, open, put, cleanup } = await fixture();
     const underWay = open();
     await put(underWay, 'chain/n/1');
     await rename(join(path, 'ledgerhold'), join(path, 'aside'));
@@ -227,9 +227,12 @@ test('a member’s full disk is told in words for the member, and any other refu
   const refused = (code: string) =>
     new VaultUnavailable('v', 'shorten `retention`', { cause: Object.assign(new Error(code), { code }) });
   for (const code of ['ENOSPC', 'EDQUOT']) {
-    const told = toMemberDiskFullError(refused(code), 'file:///mnt/bank-a');
-    expect(told).toMatchObject({ name: 'MemberUnavailable', message: expect.stringContaining('file:///mnt/bank-a') });
-    expect(told?.remedy).not.toContain('retention');
+    const translated = toMemberDiskFullError(refused(code), 'file:///mnt/bank-a');
+    expect(translated).toMatchObject({
+      name: 'MemberUnavailable',
+      message: expect.stringContaining('file:///mnt/bank-a'),
+    });
+    expect(translated?.remedy).not.toContain('retention');
   }
   expect(toMemberDiskFullError(refused('EIO'), 'file:///mnt/bank-a')).toBeUndefined();
 });

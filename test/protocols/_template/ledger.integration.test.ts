@@ -32,8 +32,8 @@ beforeAll(async () => {
 afterAll(() => rm(cwd, { recursive: true, force: true }));
 
 test('a ledger that the list names is configured and planned', async () => {
-  const said = (await run(['plan', '--json'], { cwd })).json();
-  expect(said).toMatchObject({ ok: true, code: 'PLANNED', nodes: [{ node: 'node-1', protocol: 'template' }] });
+  const result = (await run(['plan', '--json'], { cwd })).json();
+  expect(result).toMatchObject({ ok: true, code: 'PLANNED', nodes: [{ node: 'node-1', protocol: 'template' }] });
   const { stdout } = await run(['plan'], { cwd });
   expect(stdout).toContain('export_keys of http://127.0.0.1:9');
   expect(stdout).toContain('the indexer must not know blocks that the restored node does not have');

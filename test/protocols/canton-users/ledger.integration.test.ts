@@ -221,8 +221,8 @@ describe('the deduplication of a restored participant', () => {
       { synchronizerId: old, recordTime: '2026-11-21T08:00:30Z' },
       { synchronizerId: passed, recordTime: '2026-11-21T08:01:10Z' },
     ];
-    const { stderr, json: told } = await cli(...awaiting, '--json');
-    expect(told()).toMatchObject({ code: 'DEDUPLICATES', notConnected: [old] });
+    const { stderr, json: printed } = await cli(...awaiting, '--json');
+    expect(printed()).toMatchObject({ code: 'DEDUPLICATES', notConnected: [old] });
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 

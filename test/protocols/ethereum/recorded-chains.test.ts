@@ -51,11 +51,11 @@ describeWithRecordings('recorded chains', () => {
 
   test.each(['ibft', 'qbft', 'raft'])('the hashes of %s are those that the node gave while it ran', (chain) => {
     const file = `private-chains/${chain}/${chain === 'raft' ? 'chain' : 'chain-node0'}.rlp`;
-    const told = JSON.parse(
+    const recorded = JSON.parse(
       readFileSync(getRecordingPath(`private-chains/${chain}/hashes-node0-live.json`), 'utf8'),
     ) as unknown;
     const ours = blocksOf(file).map(({ hash }) => hash);
-    const theirs = (Array.isArray(told) ? told : Object.values(told as object)) as string[];
+    const theirs = (Array.isArray(recorded) ? recorded : Object.values(recorded as object)) as string[];
     expect(theirs.length).toBeGreaterThan(70);
     expect(ours.slice(0, theirs.length)).toEqual(theirs.slice(0, ours.length));
   });

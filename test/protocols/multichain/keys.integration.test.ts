@@ -15,7 +15,7 @@ import { type MockMultiChainNode, type NodeOptions, Refusal, startNode } from '.
 import { serve } from '../../support/loopback.ts';
 import { buildNodeConfig, createFetchPorts, password, startOwner } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
-import { captureRejection, dumpError } from '../../support/said.ts';
+import { captureRejection, dumpError } from '../../support/errors.ts';
 
 interface Stored {
   readonly keys: readonly { readonly address: string; readonly key: string }[];

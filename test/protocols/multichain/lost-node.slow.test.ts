@@ -9,7 +9,7 @@ import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, Refusal, startNode } from '../../fakes/multichain/node.ts';
-import { PROGRAM, type ProgramResult, waitForResult } from '../../support/cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../../support/cli/fixture.ts';
 import { listProcesses } from '../../support/processes.ts';
 import { createSecretFinder, readAll } from '../../support/sentinels.ts';
 

@@ -34,21 +34,21 @@ test.each([
   ['whose password is on this machine', { auth: node.auth }, 'ARN'],
   ['without TLS at a public address', { rpc: 'http://node.example.com:6446' }, 'https'],
   ['whose wallet is captured from its disk too', { walletFolder: '/dev/shm' }, 'wallet-file and wallet-dump'],
-])('neither a config with `aws` nor a stack takes a node %s', (_, changes, said) => {
+])('neither a config with `aws` nor a stack takes a node %s', (_, changes, result) => {
   const config = configOf({ ...deployable, ...changes });
   expect(() => buildBackupProps(Config.parse(config))).toThrow(
-    expect.objectContaining({ name: 'NotOnAws', message: expect.stringContaining(said) }),
+    expect.objectContaining({ name: 'NotOnAws', message: expect.stringContaining(result) }),
   );
   expect(Config.safeParse({ ...config, aws: onAws }).error?.issues).toMatchObject([
-    { path: ['nodes', 0, 'protocol'], message: expect.stringContaining(said) },
+    { path: ['nodes', 0, 'protocol'], message: expect.stringContaining(result) },
   ]);
 });
 
 test('a Lambda captures the keys over TLS, or in a private network, and is told no secret', () => {
   const sources = (changes: object) =>
     getCaptureSources(Config.parse({ ...configOf({ ...deployable, ...changes }), aws: onAws }))['master'];
-  const told = { settings: { blockchain: 'chain-1', user: 'multichainrpc' }, secrets: { password: ARN } };
-  const fetched = { protocol: 'multichain', at: 'https://node.example.com', ...told };
+  const source = { settings: { blockchain: 'chain-1', user: 'multichainrpc' }, secrets: { password: ARN } };
+  const fetched = { protocol: 'multichain', at: 'https://node.example.com', ...source };
   expect(sources({})).toEqual({ keys: { fetched } });
   const rpc = 'http://10.0.0.5:6446';
   expect(sources({ rpc, vpc })).toEqual({ keys: { fetched: { ...fetched, at: rpc, private: true } } });

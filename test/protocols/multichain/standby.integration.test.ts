@@ -182,9 +182,9 @@ nodes:
     const doctor = async () => (await cli('doctor')).stdout;
     expect(await doctor()).toContain('master and the standby of master are both unpaused');
     standby.answer('pause', 'mining');
-    const said = await doctor();
-    expect(said).toContain('the standby of master is paused, and master is not');
-    expect(said).not.toContain('grant');
+    const result = await doctor();
+    expect(result).toContain('the standby of master is paused, and master is not');
+    expect(result).not.toContain('grant');
     master.answer('pause', 'mining');
     expect(await doctor()).toContain('neither may send');
   });

@@ -6,33 +6,33 @@ import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { runCli } from '../../support/cli/cli.ts';
+import { PROGRAM } from '../../support/cli/fixture.ts';
 import { listHaltNotes } from '../../support/cli/halt-notes.ts';
-import { PROGRAM } from '../../support/cli/world.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { type ReplicaFixture, startReplicaFixture } from '../../support/replica.ts';
 import { describeWithMount, withSmallDisk } from '../../support/small-disk.ts';
 
-let world: ReplicaFixture;
+let fixture: ReplicaFixture;
 beforeAll(async () => {
-  world = await startReplicaFixture(randomBytes(64 * 2 ** 20));
+  fixture = await startReplicaFixture(randomBytes(64 * 2 ** 20));
 });
-afterAll(async () => world[Symbol.asyncDispose]());
+afterAll(async () => fixture[Symbol.asyncDispose]());
 
 describe('a replica that a backup stops', () => {
   test('runs again, and is stored whole, with what it writes only at its end', async () => {
-    const { cwd, json } = world;
+    const { cwd, json } = fixture;
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('backup')).toMatchObject({ code: 'SEALED', verdict: 'proven' });
-    expect(await world.isRunning()).toBe(true);
+    expect(await fixture.isRunning()).toBe(true);
     const compared = { lower: { value: '5' }, scope: expect.stringMatching(/^addresses [0-9a-f]{64}$/) };
     expect(await json('show', 'latest')).toMatchObject({ signed: { verdict: { comparisons: [compared] } } });
     const size = expect.closeTo(64 * 2 ** 20, -6);
     expect(await json('sets')).toMatchObject({ sets: [{ bytes: size }] });
-    expect((await world.cli('show', 'latest')).stdout).toMatch(/pieces.json, 67.\d MB of 67.\d MB/);
-    const plan = (await world.cli('restore', 'plan')).stdout;
+    expect((await fixture.cli('show', 'latest')).stdout).toMatch(/pieces.json, 67.\d MB of 67.\d MB/);
+    const plan = (await fixture.cli('restore', 'plan')).stdout;
     expect(plan).toMatch(/keys: .*\n +the peers know .* -initprivkey/);
     expect(plan.match(/-initprivkey/g)).toHaveLength(1);
-    const again = await world.cli('backup');
+    const again = await fixture.cli('backup');
     expect(again.stderr).toMatch(/state +67.\d MB in .*, [\d.]+ kB stored/);
     expect(await json('sets')).toMatchObject({ sets: [{ bytes: size }, { bytes: size }] });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });
@@ -62,112 +62,112 @@ describe('a replica that a backup stops', () => {
     ['a stop command that fails', { stop: 'false', more: 'stopWithin: 1 second' }, 'COMMAND_FAILED'],
     ['a gate that does not close', { more: 'gate: { close: "false", open: "true" }' }, 'COMMAND_FAILED'],
   ])('runs on after %s', async (_what, commands, code) => {
-    await world.configure(commands);
-    expect(await world.json('backup')).toMatchObject({ code });
-    expect(await world.isRunning()).toBe(true);
-    await world.configure({});
-    expect(await world.json('doctor')).toMatchObject({ code: 'HEALTHY' });
+    await fixture.configure(commands);
+    expect(await fixture.json('backup')).toMatchObject({ code });
+    expect(await fixture.isRunning()).toBe(true);
+    await fixture.configure({});
+    expect(await fixture.json('doctor')).toMatchObject({ code: 'HEALTHY' });
   });
 
   test.each([
     ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
   ] as const)('runs again if its stop takes effect %s', async (_when, more, signal, code) => {
-    const at = (name: string) => join(world.cwd, name);
-    const late = `sh -c "touch told; (sleep 13; ${world.command('stop')}) >/dev/null 2>&1 &"`;
-    await world.configure({ stop: late, start: `sh -c "touch begun; ${world.command('start')}"`, more });
+    const at = (name: string) => join(fixture.cwd, name);
+    const late = `sh -c "touch told; (sleep 13; ${fixture.command('stop')}) >/dev/null 2>&1 &"`;
+    await fixture.configure({ stop: late, start: `sh -c "touch begun; ${fixture.command('start')}"`, more });
     const onStart = async (send: (signal: 'SIGINT') => void) => {
       if (signal === undefined) return;
       await pollUntilDefined(async () => existsSync(at('told')) || undefined, 'the stop command');
       send(signal);
     };
     const ended = await runCli(['backup', '--json'], {
-      cwd: world.cwd,
-      env: world.env,
+      cwd: fixture.cwd,
+      env: fixture.env,
       onStart: (send) => void onStart(send),
     });
     expect(ended.json()).toMatchObject({ code });
-    expect([existsSync(at('begun')), await world.isRunning()]).toEqual([true, true]);
-    expect(await listHaltNotes(world.cwd, world.env)).toEqual([]);
+    expect([existsSync(at('begun')), await fixture.isRunning()]).toEqual([true, true]);
+    expect(await listHaltNotes(fixture.cwd, fixture.env)).toEqual([]);
     for (const marker of ['told', 'begun']) await rm(at(marker));
-    await world.configure({});
+    await fixture.configure({});
   });
 
   test('is not started if somebody else has stopped it', async () => {
-    execFileSync('sh', ['-c', world.command('stop')]);
-    await pollUntilDefined(async () => !(await world.isRunning()) || undefined, 'the replica ends');
+    execFileSync('sh', ['-c', fixture.command('stop')]);
+    await pollUntilDefined(async () => !(await fixture.isRunning()) || undefined, 'the replica ends');
     const unpack = (...more: string[]) =>
-      world.json('restore', '--only', 'state', '--to', 'twin', '--identity', 'identity.txt', ...more);
+      fixture.json('restore', '--only', 'state', '--to', 'twin', '--identity', 'identity.txt', ...more);
     const unproved = { message: expect.stringContaining('no `peers` in the config can say') };
     expect(await unpack()).toMatchObject({ code: 'FENCE_MISSING', error: unproved });
     expect(await unpack('--because', 'its disk is shredded')).toMatchObject({ code: 'WRITTEN', unpacked: true });
-    expect((await world.cli('status')).stdout).toMatch(/may send .*\/twin, since .*: its disk is shredded/);
-    await world.configure({ start: 'touch started' });
-    expect(await world.json('backup')).toMatchObject({ code: 'HOST_UNREACHABLE' });
-    expect(existsSync(join(world.cwd, 'started'))).toBe(false);
-    await world.configure({});
-    execFileSync('sh', ['-c', world.command('start')], { stdio: 'ignore' });
-    await pollUntilDefined(async () => (await world.isRunning()) || undefined, 'the replica runs');
+    expect((await fixture.cli('status')).stdout).toMatch(/may send .*\/twin, since .*: its disk is shredded/);
+    await fixture.configure({ start: 'touch started' });
+    expect(await fixture.json('backup')).toMatchObject({ code: 'HOST_UNREACHABLE' });
+    expect(existsSync(join(fixture.cwd, 'started'))).toBe(false);
+    await fixture.configure({});
+    execFileSync('sh', ['-c', fixture.command('start')], { stdio: 'ignore' });
+    await pollUntilDefined(async () => (await fixture.isRunning()) || undefined, 'the replica runs');
   });
 
   test('that does not start again is named, and the next command starts it', async () => {
-    await world.configure({ start: 'false', more: 'startWithin: 1 second' });
-    const { stdout, stderr } = await world.cli('backup');
+    await fixture.configure({ start: 'false', more: 'startWithin: 1 second' });
+    const { stdout, stderr } = await fixture.cli('backup');
     expect(stdout + stderr).toContain('replica DOES NOT RUN');
-    expect(await world.isRunning()).toBe(false);
-    await world.configure({});
-    expect((await world.cli('doctor')).stdout).toContain('replica runs again');
-    expect(await world.isRunning()).toBe(true);
+    expect(await fixture.isRunning()).toBe(false);
+    await fixture.configure({});
+    expect((await fixture.cli('doctor')).stdout).toContain('replica runs again');
+    expect(await fixture.isRunning()).toBe(true);
   });
 });
 
 describeWithMount('a disk that fills while a replica is copied', () => {
   test('leaves no set, and the replica runs again', async () => {
-    await withSmallDisk(join(world.cwd, 'disk'), '24m', async () => {
-      await world.configure({ vault: './disk/vault' });
-      expect(await world.json('backup')).toMatchObject({ code: 'VAULT_UNAVAILABLE' });
-      expect(await world.isRunning()).toBe(true);
-      expect(await world.json('sets')).toMatchObject({ sets: [] });
+    await withSmallDisk(join(fixture.cwd, 'disk'), '24m', async () => {
+      await fixture.configure({ vault: './disk/vault' });
+      expect(await fixture.json('backup')).toMatchObject({ code: 'VAULT_UNAVAILABLE' });
+      expect(await fixture.isRunning()).toBe(true);
+      expect(await fixture.json('sets')).toMatchObject({ sets: [] });
     });
-    await world.configure({});
+    await fixture.configure({});
   });
 });
 
 describe('a backup that is killed', () => {
   const slowly = (marker: string, verb: 'start' | 'stop') =>
-    `sh -c "touch ${marker}; sleep 0.5; ${world.command(verb)}"`;
-  const at = (name: string) => join(world.cwd, name);
+    `sh -c "touch ${marker}; sleep 0.5; ${fixture.command(verb)}"`;
+  const at = (name: string) => join(fixture.cwd, name);
   const isCopying = async (): Promise<boolean> => {
     const unfinished = await readdir(at('vault/.ledgerhold-tmp'));
     const sizes = await Promise.all(
       unfinished.map((name) => stat(at(`vault/.ledgerhold-tmp/${name}`)).catch(() => undefined)),
     );
-    return !(await world.isRunning()) && sizes.some((each) => (each?.size ?? 0) > 2 ** 21);
+    return !(await fixture.isRunning()) && sizes.some((each) => (each?.size ?? 0) > 2 ** 21);
   };
 
   test.each([
     ['while the gate closes', () => existsSync(at('closed')), 'doctor'],
     ['while the node is told to stop', () => existsSync(at('stopping')), 'backup'],
-    ['when the node has ended', async () => !(await world.isRunning()), 'doctor'],
+    ['when the node has ended', async () => !(await fixture.isRunning()), 'doctor'],
     ['while it copies', isCopying, 'serve --once'],
     ['while the node starts', () => existsSync(at('starting')), 'backup'],
   ])('%s leaves a replica that the next command starts', async (_when, isThere, next) => {
     const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
-    await world.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
+    await fixture.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
     // Without earlier backups there is something to copy.
     for (const folder of ['sets', 'leases']) await rm(at(`vault/${folder}`), { recursive: true, force: true });
     const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
-      cwd: world.cwd,
-      env: { ...world.env },
+      cwd: fixture.cwd,
+      env: { ...fixture.env },
       stdio: 'ignore',
     });
     await pollUntilDefined(async () => (await isThere()) || undefined, 'the moment to kill it');
     backup.kill('SIGKILL');
     await once(backup, 'exit');
-    expect((await world.cli(...next.split(' '))).exit).toBe(0);
-    expect(await world.isRunning()).toBe(true);
+    expect((await fixture.cli(...next.split(' '))).exit).toBe(0);
+    expect(await fixture.isRunning()).toBe(true);
     expect(existsSync(at('closed'))).toBe(false);
-    expect(await listHaltNotes(world.cwd, world.env)).toEqual([]);
+    expect(await listHaltNotes(fixture.cwd, fixture.env)).toEqual([]);
     for (const marker of ['stopping', 'starting']) await rm(at(marker), { force: true });
   });
 });

@@ -9,8 +9,8 @@ import {
   parseSvIdentitiesReading,
 } from '../../../src/protocols/splice-sv/identities.ts';
 import { spliceSvOnAws } from '../../../src/protocols/splice-sv/on-aws.ts';
+import { captureRejection, dumpError } from '../../support/errors.ts';
 import { serve } from '../../support/loopback.ts';
-import { captureRejection, dumpError } from '../../support/said.ts';
 import { buildSvIdentities } from '../../support/sets/sv-identities.ts';
 
 const SENTINEL = 'sentinelofakey';

@@ -5,8 +5,8 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { createGuardedHttp, type HttpSettings } from '../../../src/io/http.ts';
 import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
 import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
+import { captureRejection, dumpError } from '../../support/errors.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
-import { captureRejection, dumpError } from '../../support/said.ts';
 import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../support/sets/identities.ts';
 
 const SENTINEL = 'sentinelofakey';
@@ -238,15 +238,15 @@ describe('captureIdentities', () => {
     await using server = await serve(answering({ error: 'secret key downloads are disabled' }, 400));
     const store = () => Promise.reject(new Error('stored'));
     const instead = { startedAt: clock().toISOString(), notes: { absent: 'missing' } } as unknown as Captured;
-    const told: string[] = [];
+    const messages: string[] = [];
     const captured = await captureIdentities(sourceAt(server), callsTo(server), store, async ({ name, remedy }) => {
-      told.push(name, remedy);
+      messages.push(name, remedy);
       return instead;
     });
     expect(captured).toBe(instead);
-    expect(told[0]).toBe('KeysNotGivenOut');
+    expect(messages[0]).toBe('KeysNotGivenOut');
     for (const setting of ['enableKeyDownload: true', 'compose-enable-key-download.yaml', 'KMS', 'keptElsewhere'])
-      expect(told[1]).toContain(setting);
+      expect(messages[1]).toContain(setting);
   });
 
   test('ends when it is given up: an interruption is no missing identity', async () => {

@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { PROGRAM } from '../../support/cli/world.ts';
+import { PROGRAM } from '../../support/cli/fixture.ts';
 import { CHAIN, type Driver, type Machine } from './driver.ts';
 
 /** By default a node listens on every address, looks for its own ones, and asks DNS for peers. */

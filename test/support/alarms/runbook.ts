@@ -55,10 +55,10 @@ export async function runShellCommand(
   { env, cwd }: Pick<RunbookReader, 'env' | 'cwd'>,
 ): Promise<string> {
   const child = spawn('sh', ['-eu', '-c', command], { env, cwd, stdio: ['ignore', 'pipe', 'pipe'] });
-  const said: Buffer[] = [];
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => said.push(chunk));
+  const printed: Buffer[] = [];
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => printed.push(chunk));
   const status = await new Promise<number | null>((resolve) => child.on('close', resolve));
-  const text = Buffer.concat(said).toString();
+  const text = Buffer.concat(printed).toString();
   // What is proved not so, or unknown, is an answer of ours as well.
   const answers = command.startsWith('ledgerhold ') ? [0, 1, 3] : [0];
   if (!answers.includes(status ?? -1)) throw new Error(`${command}\nended with ${status}: ${text}`);

@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { changeSchedule, listSchedules, type Scheduled } from '../../../scripts/emulator/scheduler.ts';
-import { PROGRAM } from '../cli/world.ts';
+import { PROGRAM } from '../cli/fixture.ts';
 import { COMMON_CONFIG, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
 import { BIN, findEmulatorBin } from '../emulators/emulator.ts';
 import type { Ministack } from '../emulators/ministack.ts';
@@ -18,7 +18,7 @@ export interface WatchedNetwork {
   /** One call of the deployed watchdog with what its schedule hands over: the alarms that it raises if it goes on so. */
   raised(): Promise<string[]>;
   /** All messages in the log of a step, by a part of its name, such as `RetainNode`. */
-  saidBy(step: string): Promise<string[]>;
+  outputOf(step: string): Promise<string[]>;
   /** `aws …`, with the answer as JSON. */
   aws<T>(...args: readonly string[]): Promise<T>;
   schedules(): Promise<Scheduled[]>;
@@ -60,7 +60,7 @@ export async function createWatchedNetwork(network: DeployedNetwork, nodes = '')
         if (attempt === 3 || !raised.includes('WATCHDOG_SILENT')) return raised;
       }
     },
-    saidBy: async (step) => {
+    outputOf: async (step) => {
       const { logGroups } = await aws<{ logGroups: { logGroupName: string }[] }>(
         'logs',
         'describe-log-groups',

@@ -298,7 +298,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   rds: {
     cause: async (site) => {
       await site.backUpRds();
-      site.rds.world.instances.delete('ledger');
+      site.rds.state.instances.delete('ledger');
     },
     message: /RDS has no instance ledger/,
     alarm: 'CHECK_FAILED',
@@ -326,7 +326,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'snapshot-quota': {
     cause: async (site) => {
       await site.backUpRds();
-      site.rds.world.quota = 1;
+      site.rds.state.quota = 1;
     },
     message: /100 % of the account’s quota/,
     alarm: 'SNAPSHOT_QUOTA',

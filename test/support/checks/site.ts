@@ -86,7 +86,7 @@ export async function openSite() {
     async backUpRds(): Promise<string> {
       network.shiftClock(DAY_MS - (now().getTime() % DAY_MS) + MINUTE_MS);
       network.rds.addInstance('ledger');
-      const key = network.rds.world.instances.get('ledger')?.shape.KmsKeyId ?? '';
+      const key = network.rds.state.instances.get('ledger')?.shape.KmsKeyId ?? '';
       account.keys.set(key, { state: 'Enabled' });
       await site.configure({ aws: `{ ${AWS_ACCOUNT} }`, nodes: `[${RDS_NODE}]` });
       await network.backUp('bank');

@@ -31,7 +31,7 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
       done?.();
     },
   });
-  const world: CliDeps = {
+  const fixture: CliDeps = {
     version: '0.0.0-test',
     cwd: options.cwd,
     env: options.env ?? process.env,
@@ -44,6 +44,6 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
       return () => {};
     },
   };
-  const exit = await runCommandLine(args, world);
+  const exit = await runCommandLine(args, fixture);
   return { exit, ...written, json: () => JSON.parse(written.stdout.trimEnd().split('\n').at(-1) ?? '') };
 }

@@ -27,13 +27,13 @@ nodes:
 export async function startAwsFixture() {
   const fake = await startFakeStepFunctions(MACHINE);
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-on-aws-'));
-  const world: ToyFixture = {
+  const fixture: ToyFixture = {
     vault: createFolderVault(join(cwd, 'vault')),
     keys: generateKeys(),
     now: () => new Date(),
   };
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
-  await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'signing-key.pem'), fixture.keys.privateKey, { mode: 0o600 });
   const rds = createFakeRds({ now: () => new Date() });
   rds.addInstance('app-db');
   const database = await rds.serve();
@@ -50,7 +50,7 @@ export async function startAwsFixture() {
   return {
     fake,
     cwd,
-    world,
+    fixture,
     [Symbol.asyncDispose]: async () => {
       process.env = before;
       await fake[Symbol.asyncDispose]();
@@ -61,7 +61,7 @@ export async function startAwsFixture() {
 }
 
 /** What the deployed steps would do for an execution, by the toy's. */
-export function createExecutionSteps(world: ToyFixture, { input }: FakeExecution) {
+export function createExecutionSteps(fixture: ToyFixture, { input }: FakeExecution) {
   const { slot, reason, node } = JSON.parse(input).run;
-  return createToySteps(world, buildToyRun(slot, { reason, node }));
+  return createToySteps(fixture, buildToyRun(slot, { reason, node }));
 }

@@ -4,7 +4,7 @@ import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildBranch } from '../chain/toy-network.ts';
 import { buildToyChain } from '../chain/writer.ts';
 import { runCli } from '../cli/cli.ts';
-import { type CliFixture, startCliFixture } from '../cli/world.ts';
+import { type CliFixture, startCliFixture } from '../cli/fixture.ts';
 import { readRequestBody, serve } from '../loopback.ts';
 
 /** A toy validator on PostgreSQL and a chain, with one config for both. Nothing is backed up yet. */

@@ -26,8 +26,8 @@ const LISTED: Readonly<Record<string, string>> = {
 type Tags = readonly { readonly Key?: string | undefined; readonly Value?: string | undefined }[];
 
 /** The permissions that a request needs on the resources that it names in this account. */
-export function listRdsNeeds({ world }: FakeRds, action: string, params: Params): Omit<Need, 'role'>[] {
-  const prefix = `arn:aws:rds:${world.region}:${world.account}`;
+export function listRdsNeeds({ state }: FakeRds, action: string, params: Params): Omit<Need, 'role'>[] {
+  const prefix = `arn:aws:rds:${state.region}:${state.account}`;
   const named = Object.entries(KINDS).flatMap(([parameter, kind]) => {
     const id = params[parameter];
     return typeof id !== 'string' ? [] : [id.startsWith('arn:') ? id : `${prefix}:${kind}:${id}`];
@@ -40,7 +40,7 @@ export function listRdsNeeds({ world }: FakeRds, action: string, params: Params)
   const own = named.filter((arn) => arn.startsWith(prefix));
   return (named.length === 0 ? [listed] : own).map((resource) => {
     const id = resource.split(':').at(-1) ?? '';
-    const all = [world.instances, world.clusters, world.snapshots, world.clusterSnapshots];
+    const all = [state.instances, state.clusters, state.snapshots, state.clusterSnapshots];
     const tags = all.flatMap((each) => each.get(id)?.shape.TagList ?? []);
     return { action: `rds:${action}`, resource, context: { ...requested, ...toContext('ResourceTag', tags) } };
   });

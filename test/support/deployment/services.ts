@@ -85,7 +85,7 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       record({ action: 'iam:GetRole', resource: `arn:aws:iam::${account}:role/${params['RoleName']}` });
       return response.end(encode(action, { Role: { CreateDate: hooks.deployedAt } }));
     }
-    const rds = hooks.rds.find(({ world }) => world.account === account);
+    const rds = hooks.rds.find(({ state }) => state.account === account);
     if (service !== 'rds' || rds === undefined) throw new Error(`${service}:${action} has no fake`);
     record(...listRdsNeeds(rds, action, params));
     const { status, text } = await respond(rds.call, body);

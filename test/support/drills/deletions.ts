@@ -1,11 +1,11 @@
-import { type Params, Refusal } from '../../fakes/snapshots/wire.ts';
 import {
   type Handlers,
   parseIdParam,
   type RdsState,
   requireParam,
   requireResource,
-} from '../../fakes/snapshots/world.ts';
+} from '../../fakes/snapshots/state.ts';
+import { type Params, Refusal } from '../../fakes/snapshots/wire.ts';
 
 /** Seconds until RDS has deleted an instance or cluster. */
 const DELETION_SECONDS = 60;
@@ -21,9 +21,9 @@ export function createDeletionHandlers(passwords: Map<string, string>): Handlers
     return {};
   };
   return {
-    DeleteDBInstance: (params, world) => {
+    DeleteDBInstance: (params, fixture) => {
       const id = parseIdParam(params, 'DBInstanceIdentifier');
-      const { shape } = requireResource(world.instances, id, 'DBInstanceNotFound', 'DBInstance');
+      const { shape } = requireResource(fixture.instances, id, 'DBInstanceNotFound', 'DBInstance');
       assertFinalSnapshotSkipped(params);
       if (shape.DBClusterIdentifier !== undefined && shape.Engine === 'postgres') {
         throw new Refusal(
@@ -31,8 +31,8 @@ export function createDeletionHandlers(passwords: Map<string, string>): Handlers
           "Deleting cluster instances isn't supported for DB engine postgres.",
         );
       }
-      startDeletion(world, world.instances, id, 'InvalidDBInstanceState');
-      const cluster = world.clusters.get(shape.DBClusterIdentifier ?? '');
+      startDeletion(fixture, fixture.instances, id, 'InvalidDBInstanceState');
+      const cluster = fixture.clusters.get(shape.DBClusterIdentifier ?? '');
       if (cluster !== undefined) {
         cluster.shape.DBClusterMembers = (cluster.shape.DBClusterMembers ?? []).filter(
           ({ DBInstanceIdentifier }) => DBInstanceIdentifier !== id,
@@ -40,16 +40,16 @@ export function createDeletionHandlers(passwords: Map<string, string>): Handlers
       }
       return {};
     },
-    DeleteDBCluster: (params, world) => {
+    DeleteDBCluster: (params, fixture) => {
       const id = parseIdParam(params, 'DBClusterIdentifier');
-      const { shape } = requireResource(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster');
+      const { shape } = requireResource(fixture.clusters, id, 'DBClusterNotFoundFault', 'DBCluster');
       assertFinalSnapshotSkipped(params);
       const members = (shape.DBClusterMembers ?? []).map(({ DBInstanceIdentifier = '' }) => DBInstanceIdentifier);
       if (members.length > 0 && shape.Engine !== 'postgres') {
         throw new Refusal('InvalidDBClusterStateFault', 'The cluster has instances.');
       }
-      startDeletion(world, world.clusters, id, 'InvalidDBClusterStateFault');
-      for (const member of members) startDeletion(world, world.instances, member, 'InvalidDBClusterStateFault');
+      startDeletion(fixture, fixture.clusters, id, 'InvalidDBClusterStateFault');
+      for (const member of members) startDeletion(fixture, fixture.instances, member, 'InvalidDBClusterStateFault');
       return {};
     },
     ModifyDBInstance: (params) => renew(parseIdParam(params, 'DBInstanceIdentifier'), params),
@@ -64,10 +64,10 @@ function assertFinalSnapshotSkipped(params: Params): void {
 
 type Databases = RdsState['instances'] | RdsState['clusters'];
 
-function startDeletion(world: RdsState, all: Databases, id: string, code: string): void {
+function startDeletion(fixture: RdsState, all: Databases, id: string, code: string): void {
   const one = all.get(id);
   if (one === undefined) return;
-  const getAgeSeconds = () => (world.now().getTime() - one.madeAt) / 1000;
+  const getAgeSeconds = () => (fixture.now().getTime() - one.madeAt) / 1000;
   const { status } = one.course(getAgeSeconds());
   if (status !== 'available') throw new Refusal(code, `${id} is ${status}.`);
   const from = getAgeSeconds();

@@ -15,7 +15,7 @@ import { createFakeKms } from '../../fakes/aws/kms.ts';
 import { buildToyRun, createToySteps, WITH_IDENTITIES } from '../sets/toy-sets.ts';
 import { KEY, keys } from '../snapshots/copies.ts';
 import { createSnapshotCaptures } from '../snapshots/sets.ts';
-import { type DrillFixture, READING_CONTENT } from './world.ts';
+import { type DrillFixture, READING_CONTENT } from './fixture.ts';
 
 /** A KMS that encrypts backups and lets drills decrypt them, until `refusal` is the name of an error. */
 export function createBackupKmsMock() {
@@ -77,7 +77,7 @@ export async function sealWithFiles(
   }
   await steps.seal();
   // The snapshots are as the captures would have left them.
-  here.world.course = () => () => ({ status: 'available', percent: 100 });
+  here.state.course = () => () => ({ status: 'available', percent: 100 });
   for (const artifact of references) {
     const { id, kind, source, tags } = await readSnapshotReference(vault, artifact);
     const [action, own, of] =

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { PROGRAM, type ProgramResult, waitForResult } from '../cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../cli/fixture.ts';
 import type { DeployedNetwork } from './deployed-network.ts';
 
 /** Keys of all that lies in the vault. */

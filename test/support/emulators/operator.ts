@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DescribeKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { PutBucketEncryptionCommand, S3Client } from '@aws-sdk/client-s3';
-import { PROGRAM, type ProgramResult, waitForResult } from '../cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../cli/fixture.ts';
 import type { DeployedApp } from './deployed-app.ts';
 import { findEmulatorBin } from './emulator.ts';
 import type { Ministack } from './ministack.ts';

@@ -9,7 +9,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { HISTORY } from '../../../src/vault/chain/history.ts';
 import { putDocumentIfAbsent, putSigned } from '../../../src/vault/documents.ts';
-import { recordResults } from '../../../src/vault/evidence/records.ts';
+import { recordResults } from '../../../src/vault/evidence.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease, endLeaseIfHeld } from '../../../src/vault/leases.ts';

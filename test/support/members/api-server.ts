@@ -3,7 +3,7 @@ import { SignatureV4 } from '@smithy/signature-v4';
 import { Sha256 } from '../../../scripts/emulator/sha256.ts';
 import type { Credentials } from '../emulators/signed-call.ts';
 import { type Loopback, readRequestBody, serve } from '../loopback.ts';
-import { BANK_A, type createApiFixture } from './api-world.ts';
+import { BANK_A, type createApiFixture } from './api-fixture.ts';
 
 /** Serves the API's Lambda under `/v1` as API Gateway does. A request that `credentials` have signed is bank-a's. */
 export const serveMemberApi = (

@@ -3,7 +3,7 @@ import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER, type S3Memory, type S3Request } from '../../fakes/aws/s3-memory.ts';
-import { withSameRealmErrors } from '../this-realm.ts';
+import { withSameRealmErrors } from '../same-realm-errors.ts';
 
 export const PREFIX = getMemberPrefix('acme', 'bank-a');
 export const SOURCE = 'acme/';

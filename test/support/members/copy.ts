@@ -26,17 +26,17 @@ export async function createMemberCopy(from: Vault, upTo?: number): Promise<Memo
 
 /** Three runs over a chain that grows. */
 export async function createThreeRunHistory(): Promise<HistoryFixture> {
-  const world = await createHistoryFixture(6);
+  const fixture = await createHistoryFixture(6);
   for (const [slot, more] of [
     ['one', 0],
     ['two', 4],
     ['three', 4],
   ] as const) {
-    const { chain } = world.node;
-    world.node.chain = await extendChain(chain, chain.blocks.length, buildBranch(more, 1));
-    await world.run(slot);
+    const { chain } = fixture.node;
+    fixture.node.chain = await extendChain(chain, chain.blocks.length, buildBranch(more, 1));
+    await fixture.run(slot);
   }
-  return world;
+  return fixture;
 }
 
 /** Who has the key tells somebody else another story from the second manifest on; the first is the same. */

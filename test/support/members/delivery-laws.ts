@@ -37,7 +37,7 @@ export function checkReceiptInvariants(model: DeliveryModel, id: string, atRest:
   if (invented.length > 0) broken.push(`receipts of ${id} list what is not there: ${invented[0]}`);
   // A file whose answer was lost is met again by the next delivery: by none, while the member takes no files.
   const isMet = (key: string) => model.member(id).chainFiles !== false || !key.endsWith('.rlp');
-  const untold = [...there.keys()].filter((key) => !listed.has(key) && isMet(key));
-  if (atRest && untold.length > 0) broken.push(`receipts of ${id} do not list ${untold[0]}`);
+  const unlisted = [...there.keys()].filter((key) => !listed.has(key) && isMet(key));
+  if (atRest && unlisted.length > 0) broken.push(`receipts of ${id} do not list ${unlisted[0]}`);
   return broken;
 }

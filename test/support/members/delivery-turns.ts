@@ -4,19 +4,19 @@ import type { Dimension } from '../../../src/core/alarms/gauges.ts';
 import { type Member, type MemberAction, MemberId } from '../../../src/core/members/members.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
-import { createDeliveryFixture } from './delivery-world.ts';
+import { createDeliveryFixture } from './delivery-fixture.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
 /** Looks and turns as on AWS, over stores in memory. */
 export function createDeployedDelivery() {
-  const world = createDeliveryFixture();
+  const fixture = createDeliveryFixture();
   const gauges: Record<string, number> = {};
   const journal = { note: () => {}, failure: () => {} };
   const busy = new Set<string>();
   /** Members that a machine delivers to, and not what is deployed. */
   const elsewhere = new Set<string>();
   const serves = ({ member }: Pick<Member, 'member'>) => !elsewhere.has(member);
-  const ports = { ...world.registry, journal, network: world.registry.network, serves };
+  const ports = { ...fixture.registry, journal, network: fixture.registry.network, serves };
   const set: Gauges['set'] = (name, value, of) => {
     const { member } = of as Readonly<Partial<Record<Dimension, string>>>;
     gauges[member === undefined ? name : `${name} ${member}`] = value;
@@ -35,7 +35,7 @@ export function createDeployedDelivery() {
     );
   /** As a member does by the API: in the registry it stands by another name than what a delivery writes. */
   const asked = async (member: string, act: MemberAction) =>
-    void (await updateMember({ ...world.registry, by: 'the member' }, member, act));
+    void (await updateMember({ ...fixture.registry, by: 'the member' }, member, act));
   const turn = (member: string, milliseconds = 60_000) =>
     deliverMember(
       { member: MemberId.parse(member) },
@@ -43,8 +43,8 @@ export function createDeployedDelivery() {
         ...ports,
         signer: unprovenSigner,
         timeBudgetMs: milliseconds,
-        openDestination: ({ member: id }) => world.storeOf(id),
+        openDestination: ({ member: id }) => fixture.storeOf(id),
       },
     );
-  return { ...world, look, turn, asked, gauges, busy, elsewhere };
+  return { ...fixture, look, turn, asked, gauges, busy, elsewhere };
 }

@@ -17,8 +17,8 @@ import type { MemberDestination } from '../../../src/core/members/destination.ts
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw, type Versitygw } from '../emulators/versitygw.ts';
-import { type FaultyProxy, startFaultyProxy } from '../faulty-line.ts';
-import { withSameRealmErrors } from '../this-realm.ts';
+import { type FaultyProxy, startFaultyProxy } from '../faulty-proxy.ts';
+import { withSameRealmErrors } from '../same-realm-errors.ts';
 import { buildVersitygwPolicy } from './versitygw-policy.ts';
 
 export const NETWORK = NetworkName.parse('acme');

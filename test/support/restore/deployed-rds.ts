@@ -14,7 +14,7 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
-import { type Handlers, holdStatus } from '../../fakes/snapshots/world.ts';
+import { type Handlers, holdStatus } from '../../fakes/snapshots/state.ts';
 import { runCli } from '../cli/cli.ts';
 import { serve } from '../loopback.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
@@ -31,10 +31,10 @@ nodes:
 const INSTANTLY_AVAILABLE: Handlers = Object.fromEntries(
   ['DescribeDBInstances', 'DescribeDBClusters'].map((action): [string, Handlers[string]] => [
     action,
-    (params, world) => {
-      for (const each of [...world.instances.values(), ...world.clusters.values()])
+    (params, fixture) => {
+      for (const each of [...fixture.instances.values(), ...fixture.clusters.values()])
         each.course = holdStatus('available');
-      return databaseCalls[action]?.(params, world) ?? {};
+      return databaseCalls[action]?.(params, fixture) ?? {};
     },
   ]),
 );
@@ -48,7 +48,7 @@ export async function deployNetwork(nodes: string) {
   let ahead = 0;
   const now = (): Date => new Date(Date.now() + ahead);
   const rds = createFakeRds({ now, calls: INSTANTLY_AVAILABLE });
-  rds.world.course = () => holdStatus('available', 100);
+  rds.state.course = () => holdStatus('available', 100);
   const server = await rds.serve();
   const otherServices = await serve((_, response) => response.writeHead(403).end());
   const keys = generateKeys();

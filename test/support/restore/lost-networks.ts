@@ -30,16 +30,16 @@ export interface LostNetwork {
 /** Works for a while, with backups and earlier restores. Then some components are lost. */
 export function generateLostNetwork(seed: number): LostNetwork {
   const random = createSeededRandom(seed);
-  const world: World = { random, members: generateMembers(random), clock: 1, replaced: [] };
+  const fixture: World = { random, members: generateMembers(random), clock: 1, replaced: [] };
   for (let step = 10 + random.below(40); step > 0; step -= 1) {
     const at = random.next();
-    if (at < 0.7) advanceComponent(world);
-    else if (at < 0.9) capture(world, random.one(world.members).node);
-    else if (at < 0.95) restore(world, random.one(world.members));
-    else if (at < 0.97) promoteStandby(world);
-    else undo(world);
+    if (at < 0.7) advanceComponent(fixture);
+    else if (at < 0.9) capture(fixture, random.one(fixture.members).node);
+    else if (at < 0.95) restore(fixture, random.one(fixture.members));
+    else if (at < 0.97) promoteStandby(fixture);
+    else undo(fixture);
   }
-  return buildLostNetwork(world);
+  return buildLostNetwork(fixture);
 }
 
 interface World {
@@ -78,50 +78,51 @@ function generateMembers(random: SeededRandom): Member[] {
   ];
 }
 
-const getMember = (world: World, id: string): Member => {
-  const found = world.members.find((each) => each.id === id);
+const getMember = (fixture: World, id: string): Member => {
+  const found = fixture.members.find((each) => each.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
 
 /** One component goes on: a source has a new event, or a reader reads some of those that it lacks. */
-function advanceComponent(world: World): void {
-  const { random } = world;
-  const member = random.one(world.members);
-  world.clock += 1;
+function advanceComponent(fixture: World): void {
+  const { random } = fixture;
+  const member = random.one(fixture.members);
+  fixture.clock += 1;
   if (member.role === 'sequencer') {
-    member.events = { [member.node]: [...(member.events[member.node] ?? []), world.clock] };
+    member.events = { [member.node]: [...(member.events[member.node] ?? []), fixture.clock] };
     return;
   }
-  const source = getMember(world, random.one(member.reads));
+  const source = getMember(fixture, random.one(member.reads));
   const scope = member.role === 'app' ? 'ledger' : source.node;
   const there = source.events[scope] ?? [];
   const here = member.events[scope] ?? [];
   const events = there.slice(0, here.length + random.below(there.length - here.length + 1));
   const ledger = member.events['ledger'] ?? [];
-  const grown = member.role === 'app' ? {} : { ledger: [...ledger, ...events.slice(here.length).map(() => id(world))] };
+  const grown =
+    member.role === 'app' ? {} : { ledger: [...ledger, ...events.slice(here.length).map(() => id(fixture))] };
   member.events = { ...member.events, [scope]: events, ...grown };
 }
 
-const id = (world: World): number => {
-  world.clock += 1;
-  return world.clock;
+const id = (fixture: World): number => {
+  fixture.clock += 1;
+  return fixture.clock;
 };
 
 /** Readers first, and the others go on meanwhile. */
-function capture(world: World, node: string): void {
-  const mine = world.members.filter((each) => each.node === node);
+function capture(fixture: World, node: string): void {
+  const mine = fixture.members.filter((each) => each.node === node);
   const set = `${node}/${(mine[0]?.sets.length ?? 0) + 1}`;
   if ((mine[0]?.sets.length ?? 0) >= 3) return;
   for (const member of mine.toReversed()) {
-    member.sets.push({ set, at: id(world), events: member.events });
-    if (world.random.chance(0.5)) advanceComponent(world);
+    member.sets.push({ set, at: id(fixture), events: member.events });
+    if (fixture.random.chance(0.5)) advanceComponent(fixture);
   }
 }
 
 /** A standby takes over from a sequencer, and lacks its last events. */
-function promoteStandby(world: World): void {
-  const { random, members } = world;
+function promoteStandby(fixture: World): void {
+  const { random, members } = fixture;
   const sequencer = random.one(members.filter(({ role }) => role === 'sequencer'));
   const { node, restored, events } = sequencer;
   const since = Math.max(0, ...restored.map(({ at, undone = at }) => undone));
@@ -130,19 +131,19 @@ function promoteStandby(world: World): void {
   const kept = [...old, ...all.slice(old.length, old.length + random.below(all.length - old.length + 1))];
   sequencer.events = { [node]: kept };
   const position = computeCounters('sequencer', sequencer.events);
-  restored.push({ at: id(world), set: '', to: Math.max(since, kept.at(-1) ?? 0), position });
-  restore(world);
+  restored.push({ at: id(fixture), set: '', to: Math.max(since, kept.at(-1) ?? 0), position });
+  restore(fixture);
 }
 
 /** Sets one component back, if any, and every reader that then has events that its source lacks. */
-function restore(world: World, first?: Member): void {
+function restore(fixture: World, first?: Member): void {
   const replaced: Replaced[number][] = [];
   let isWhole = true;
-  for (const member of world.members) {
-    const isWrong = !member.reads.every((source) => isPrefix(member, member.events, getMember(world, source).events));
+  for (const member of fixture.members) {
+    const isWrong = !member.reads.every((source) => isPrefix(member, member.events, getMember(fixture, source).events));
     if (member !== first && !isWrong) continue;
     const fitting = member.sets.filter(({ events }) =>
-      member.reads.every((source) => isPrefix(member, events, getMember(world, source).events)),
+      member.reads.every((source) => isPrefix(member, events, getMember(fixture, source).events)),
     );
     const state = fitting.at(-1);
     if (state === undefined && !isWrong) continue;
@@ -153,26 +154,26 @@ function restore(world: World, first?: Member): void {
     if (state === undefined) {
       member.restored.length = 0;
       // What read from it, too, has nothing to do with the new one.
-      for (const each of world.members) if (each === member || each.reads.includes(member.id)) each.sets.length = 0;
+      for (const each of fixture.members) if (each === member || each.reads.includes(member.id)) each.sets.length = 0;
     }
-    if (state !== undefined) member.restored.push({ at: id(world), set: state.set });
+    if (state !== undefined) member.restored.push({ at: id(fixture), set: state.set });
   }
-  world.replaced = isWhole ? replaced : [];
+  fixture.replaced = isWhole ? replaced : [];
 }
 
 /** Gives what the newest restore has replaced its old events again, if everybody then still agrees. */
-function undo(world: World): void {
-  const now = new Map(world.members.map((member) => [member, member.events]));
-  for (const { member, events } of world.replaced) member.events = events;
-  const isWhole = world.members.every((member) =>
-    member.reads.every((source) => isPrefix(member, member.events, getMember(world, source).events)),
+function undo(fixture: World): void {
+  const now = new Map(fixture.members.map((member) => [member, member.events]));
+  for (const { member, events } of fixture.replaced) member.events = events;
+  const isWhole = fixture.members.every((member) =>
+    member.reads.every((source) => isPrefix(member, member.events, getMember(fixture, source).events)),
   );
-  for (const { member } of world.replaced) {
+  for (const { member } of fixture.replaced) {
     const newest = member.restored.at(-1);
-    if (isWhole && newest !== undefined) newest.undone = id(world);
+    if (isWhole && newest !== undefined) newest.undone = id(fixture);
     else member.events = now.get(member) ?? {};
   }
-  if (isWhole) world.replaced = [];
+  if (isWhole) fixture.replaced = [];
 }
 
 function isPrefix(reader: Pick<Member, 'role'>, events: Events, source: Events): boolean {

@@ -6,7 +6,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
 import { readCopyOrderIfStillNeeded, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 import { type RdsNetwork, startRdsNetwork } from './rds-network.ts';
 
 export const SECOND_LOCATION = { account: '222222222222', region: 'eu-west-1' };
@@ -16,7 +16,7 @@ export async function startNetworkWithSecondVault() {
   const network = await startRdsNetwork();
   const { folder, rds, clock } = network;
   const there = createFakeRds({ now: () => new Date(clock.now), ...SECOND_LOCATION });
-  there.world.elsewhere.push(rds.world);
+  there.state.elsewhere.push(rds.state);
   const server = await there.serve();
   const vault = createFolderVault(join(folder, 'vault'));
   const second = createFolderVault(join(folder, 'second'));
@@ -33,7 +33,7 @@ export async function startNetworkWithSecondVault() {
       if (wanted === undefined) throw new Error('a lacking copy is wanted');
       await takeSnapshot(rds, wanted.reference);
       await copier.share(wanted.order);
-      there.world.course = () => holdStatus('available', 100);
+      there.state.course = () => holdStatus('available', 100);
       await copier.begin(wanted.order, new Date(clock.now), {});
       const copy = await copier.copy(wanted.order);
       if (copy === undefined) throw new Error('RDS has made the copy');
@@ -64,7 +64,7 @@ async function takeSnapshot(
   rds: RdsNetwork['rds'],
   { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof readCopyOrderIfStillNeeded>>>['reference'],
 ): Promise<void> {
-  rds.world.course = () => holdStatus('available', 100);
+  rds.state.course = () => holdStatus('available', 100);
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   await (kind === 'cluster'
     ? rds.call('CreateDBClusterSnapshot', { DBClusterSnapshotIdentifier: id, DBClusterIdentifier: source, Tags })

@@ -7,7 +7,7 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
-import { type Handlers, holdStatus } from '../../fakes/snapshots/world.ts';
+import { type Handlers, holdStatus } from '../../fakes/snapshots/state.ts';
 import { type CliResult, runCli } from '../cli/cli.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 import { createSnapshotCaptures } from '../snapshots/sets.ts';
@@ -98,20 +98,20 @@ function createEndpointHandlers(url: (component: string) => string): Handlers {
     return { Address: hostname, Port: Number(port) };
   };
   return {
-    DescribeDBInstances: (params, world) => {
-      for (const [id, instance] of world.instances) {
+    DescribeDBInstances: (params, fixture) => {
+      for (const [id, instance] of fixture.instances) {
         Object.assign(instance.shape, { Endpoint: getEndpoint(id) });
         instance.course = holdStatus('available');
       }
-      return databaseCalls['DescribeDBInstances']?.(params, world) ?? {};
+      return databaseCalls['DescribeDBInstances']?.(params, fixture) ?? {};
     },
-    DescribeDBClusters: (params, world) => {
-      for (const [id, cluster] of world.clusters) {
+    DescribeDBClusters: (params, fixture) => {
+      for (const [id, cluster] of fixture.clusters) {
         const { Address: Endpoint, Port } = getEndpoint(id);
         Object.assign(cluster.shape, { Endpoint, Port });
         cluster.course = holdStatus('available');
       }
-      return databaseCalls['DescribeDBClusters']?.(params, world) ?? {};
+      return databaseCalls['DescribeDBClusters']?.(params, fixture) ?? {};
     },
   };
 }

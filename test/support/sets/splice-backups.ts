@@ -53,19 +53,19 @@ export async function loadFirstNode({
 }
 
 /** How each component is captured, as the CLI makes it. */
-export async function createFixtureCaptures(world: BackupFixture) {
-  const { loaded, prepared: real } = await loadFirstNode(world);
-  const prepared = { ...real, protocol: world.protocol ?? real.protocol };
+export async function createFixtureCaptures(fixture: BackupFixture) {
+  const { loaded, prepared: real } = await loadFirstNode(fixture);
+  const prepared = { ...real, protocol: fixture.protocol ?? real.protocol };
   const captureOf = createComponentCaptureFactory(loaded, prepared, {
-    vault: world.vault,
-    encryption: world.encryption,
+    vault: fixture.vault,
+    encryption: fixture.encryption,
     clock,
     env: process.env,
   });
   const captures = (component: string): LocalCapture => {
     const capture = captureOf(component);
     const take: LocalCapture['take'] = async (order, watch) => {
-      await world.before?.(component);
+      await fixture.before?.(component);
       return capture.take(order, watch);
     };
     return { ...capture, take };
@@ -74,14 +74,14 @@ export async function createFixtureCaptures(world: BackupFixture) {
 }
 
 /** One run of the real workflow in this process. */
-export async function runBackupInProcess(world: BackupFixture, slot: string): Promise<BackupState> {
-  const { loaded, prepared, captures } = await createFixtureCaptures(world);
+export async function runBackupInProcess(fixture: BackupFixture, slot: string): Promise<BackupState> {
+  const { loaded, prepared, captures } = await createFixtureCaptures(fixture);
   const ports = {
-    vault: world.vault,
-    signer: world.keys.signer,
+    vault: fixture.vault,
+    signer: fixture.keys.signer,
     clock,
     isHolderGone: isHolderProcessCertainlyDead,
-    lookupProtocol: (name: string) => world.protocol ?? getProtocol(name),
+    lookupProtocol: (name: string) => fixture.protocol ?? getProtocol(name),
     captures: createLocalCaptures(captures, () => {}),
   };
   const run = buildBackupRunInput(loaded, prepared, Slot.parse(slot), 'manual');

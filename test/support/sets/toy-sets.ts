@@ -150,15 +150,15 @@ export const healthy: Readonly<Record<'app' | 'ledger', Reading>> = {
 };
 
 /** The steps of one run, one after the other, as the workflow takes them. */
-export function createToySteps(world: ToyFixture, run: Run, readings: Readonly<Record<string, Reading>> = healthy) {
-  const now = world.now ?? (() => new Date('2026-11-01T00:00:00Z'));
+export function createToySteps(fixture: ToyFixture, run: Run, readings: Readonly<Record<string, Reading>> = healthy) {
+  const now = fixture.now ?? (() => new Date('2026-11-01T00:00:00Z'));
   const ports = {
-    vault: world.vault,
+    vault: fixture.vault,
     clock: { now },
-    signer: world.keys.signer,
-    isHolderGone: world.isHolderGone ?? (() => false),
-    lookupProtocol: () => world.protocol ?? toyProtocol,
-    captures: createToyCaptures(world.vault, readings, now),
+    signer: fixture.keys.signer,
+    isHolderGone: fixture.isHolderGone ?? (() => false),
+    lookupProtocol: () => fixture.protocol ?? toyProtocol,
+    captures: createToyCaptures(fixture.vault, readings, now),
   };
   return {
     ports,
@@ -177,12 +177,12 @@ export function createToySteps(world: ToyFixture, run: Run, readings: Readonly<R
 
 /** One whole run. */
 export async function runToyBackup(
-  world: ToyFixture,
+  fixture: ToyFixture,
   slot: string,
   changes: Partial<Run> = {},
   readings: Readonly<Record<string, Reading>> = healthy,
 ) {
-  const steps = createToySteps(world, buildToyRun(slot, changes), readings);
+  const steps = createToySteps(fixture, buildToyRun(slot, changes), readings);
   const claimed = await steps.claim();
   if (claimed.outcome !== 'taken') return claimed;
   await steps.capture(claimed.fence);

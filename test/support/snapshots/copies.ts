@@ -34,7 +34,7 @@ export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {
   const now = () => new Date(time);
   const here = createFakeRds({ now });
   const there = createFakeRds({ now, account, region });
-  there.world.elsewhere.push(here.world);
+  there.state.elsewhere.push(here.state);
   here.addInstance('db-app', { KmsKeyId: KEY });
   here.addCluster('db-ledger', { KmsKeyId: KEY });
   const vault = new MemoryVault();
@@ -71,8 +71,8 @@ export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {
     now,
     pass: (seconds: number) => void (time += seconds * 1000),
     seal: async (slot: string, kmsKey: string | null = KEY) => seal(slot, { here, vault, now, kmsKey }),
-    shared: () => [...here.world.shared.values()].flatMap((accounts) => [...accounts]),
-    copies: () => [...there.world.snapshots.values(), ...there.world.clusterSnapshots.values()],
+    shared: () => [...here.state.shared.values()].flatMap((accounts) => [...accounts]),
+    copies: () => [...there.state.snapshots.values(), ...there.state.clusterSnapshots.values()],
   };
 }
 
@@ -100,18 +100,18 @@ export async function seal(
 }
 
 async function ensureSnapshot(here: ReturnType<typeof createFakeRds>, { id, kind, source, tags }: SnapshotReference) {
-  const { world } = here;
-  if (world.snapshots.has(id) || world.clusterSnapshots.has(id)) return;
+  const { state } = here;
+  if (state.snapshots.has(id) || state.clusterSnapshots.has(id)) return;
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   const action = kind === 'cluster' ? 'CreateDBClusterSnapshot' : 'CreateDBSnapshot';
   const names =
     kind === 'cluster'
       ? { DBClusterSnapshotIdentifier: id, DBClusterIdentifier: source }
       : { DBSnapshotIdentifier: id, DBInstanceIdentifier: source };
-  const before = world.course;
-  world.course = () => () => ({ status: 'available', percent: 100 });
+  const before = state.course;
+  state.course = () => () => ({ status: 'available', percent: 100 });
   await here.call(action, { ...names, Tags });
-  world.course = before;
+  state.course = before;
   here.log.length = 0;
 }
 

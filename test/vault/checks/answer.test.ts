@@ -6,7 +6,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import { createVaultCheckJobs } from '../../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../../src/vault/checks/ports.ts';
-import { recordResults } from '../../../src/vault/evidence/records.ts';
+import { recordResults } from '../../../src/vault/evidence.ts';
 import { forwardVault } from '../../../src/vault/forward.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';

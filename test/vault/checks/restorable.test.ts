@@ -22,8 +22,8 @@ function backUp(vault: MemoryVault, role: 'participant' | 'sequencer', n: number
   const reading = buildReading(role, role === 'sequencer' ? 'position' : 'sequenced-ts', n);
   const components = [{ component: ComponentName.parse(role), role }];
   const run = { node: NodeName.parse(role), protocol: 'canton', components };
-  const world = { vault, keys, protocol: getProtocol('canton'), now: () => hour(n) };
-  return runToyBackup(world, toSlot(hour(n)), run, { [role]: reading });
+  const fixture = { vault, keys, protocol: getProtocol('canton'), now: () => hour(n) };
+  return runToyBackup(fixture, toSlot(hour(n)), run, { [role]: reading });
 }
 
 function checkParticipant(vault: MemoryVault, now: Date, ports: Partial<VaultCheckPorts> = {}) {

@@ -17,43 +17,43 @@ const proven = async (vault: MemoryVault, { keys }: HistoryFixture) => {
 };
 
 test('a history is copied so that at every moment what the copy holds is proven', async () => {
-  const world = await createHistoryFixture(10);
-  await world.run('one');
+  const fixture = await createHistoryFixture(10);
+  await fixture.run('one');
   const second = new MemoryVault();
-  await copyMissingVaultObjects(world.vault, second);
-  expect(await proven(second, world)).toEqual({ status: 'proven', head: 9 });
-  world.node.chain = await extendChain(world.node.chain, 10, buildBranch(5, 1));
-  await world.run('two');
+  await copyMissingVaultObjects(fixture.vault, second);
+  expect(await proven(second, fixture)).toEqual({ status: 'proven', head: 9 });
+  fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(5, 1));
+  await fixture.run('two');
   // Broken off after each object: the older history is whole, and then the newer one.
   for (let heads = new Set<number | undefined>(); !heads.has(14); ) {
     const end = new AbortController();
-    await copyMissingVaultObjects(world.vault, second, {
+    await copyMissingVaultObjects(fixture.vault, second, {
       signal: end.signal,
       onObject: () => end.abort(new Error('enough')),
     }).catch((error: Error) => expect(error.message).toBe('enough'));
-    const { status, head } = await proven(second, world);
+    const { status, head } = await proven(second, fixture);
     expect(status).not.toBe('violated');
     heads = heads.add(head);
   }
 });
 
 test('a manifest that was sealed while the listing ran is left to the next copy', async () => {
-  const world = await createHistoryFixture(10);
-  await world.run('one');
+  const fixture = await createHistoryFixture(10);
+  await fixture.run('one');
   const second = new MemoryVault();
   let sealed = false;
-  const from = Object.create(world.vault) as MemoryVault;
+  const from = Object.create(fixture.vault) as MemoryVault;
   from.list = async function* (prefix: string, after?: string) {
-    for await (const object of world.vault.list(prefix, after)) {
+    for await (const object of fixture.vault.list(prefix, after)) {
       yield object;
       if (sealed || !object.key.includes('/runs/')) continue;
       sealed = true;
-      world.node.chain = await extendChain(world.node.chain, 10, buildBranch(5, 1));
-      await world.run('0-before-all-others');
+      fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(5, 1));
+      await fixture.run('0-before-all-others');
     }
   };
   await copyMissingVaultObjects(from, second);
-  expect(await proven(second, world)).toEqual({ status: 'proven', head: 9 });
-  await copyMissingVaultObjects(world.vault, second);
-  expect(await proven(second, world)).toEqual({ status: 'proven', head: 14 });
+  expect(await proven(second, fixture)).toEqual({ status: 'proven', head: 9 });
+  await copyMissingVaultObjects(fixture.vault, second);
+  expect(await proven(second, fixture)).toEqual({ status: 'proven', head: 14 });
 });

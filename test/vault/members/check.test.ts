@@ -3,15 +3,15 @@ import { DeliveryRoleUnusable, MemberUnavailable } from '../../../src/core/membe
 import type { Member } from '../../../src/core/members/members.ts';
 import { checkDueMembers } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
-function checkWorld() {
-  const world = createDeliveryFixture();
+function checkFixture() {
+  const fixture = createDeliveryFixture();
   const asked: string[] = [];
   const away = new Set<string>();
   const unusable = new Set<string>();
   const openDestination = ({ member }: Member) => ({
-    ...world.storeOf(member),
+    ...fixture.storeOf(member),
     check: async () => {
       asked.push(member);
       if (unusable.has(member)) throw new DeliveryRoleUnusable(`no role for ${member}`, 'Name it.');
@@ -21,16 +21,16 @@ function checkWorld() {
   });
   const check = async () => {
     asked.length = 0;
-    const members = (await readMembers(world.vault)).members.map(({ value }) => value);
-    await checkDueMembers({ ...world.registry, openDestination: openDestination as never }, members);
+    const members = (await readMembers(fixture.vault)).members.map(({ value }) => value);
+    await checkDueMembers({ ...fixture.registry, openDestination: openDestination as never }, members);
     return [...asked];
   };
-  return { ...world, away, unusable, check };
+  return { ...fixture, away, unusable, check };
 }
 
 describe('with each delivery', () => {
   test('a destination that nobody has looked at is checked, and then no more for a week', async () => {
-    const { act, check, later } = checkWorld();
+    const { act, check, later } = checkFixture();
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
     await act('bank-b', { what: 'invite' });
     expect(await check()).toEqual(['bank-a']);
@@ -41,7 +41,7 @@ describe('with each delivery', () => {
   });
 
   test('what somebody has asked for is checked until it was, whatever state it is in, and not if it has left', async () => {
-    const { act, register, check, away } = checkWorld();
+    const { act, register, check, away } = checkFixture();
     await register('bank-a');
     expect(await check()).toEqual([]);
     await act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } }, { what: 'ask' });
@@ -54,7 +54,7 @@ describe('with each delivery', () => {
   });
 
   test('what is ours and keeps one from being looked at keeps no other, and is told at the end', async () => {
-    const { join, check, unusable, later, vault } = checkWorld();
+    const { join, check, unusable, later, vault } = checkFixture();
     await join('bank-a', 'bank-b');
     later(7 * 86_400);
     unusable.add('bank-a');
@@ -67,7 +67,7 @@ describe('with each delivery', () => {
   });
 
   test('one that is not reached is degraded as by a delivery that fails, and once before its next try', async () => {
-    const { join, act, check, away, later, vault } = checkWorld();
+    const { join, act, check, away, later, vault } = checkFixture();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await join('bank-a');
     later(7 * 86_400);
@@ -83,7 +83,7 @@ describe('with each delivery', () => {
 });
 
 test('a folder whose disk was away is taken up again once it is back, and told of once', async () => {
-  const { act, registry, vault, storeOf } = checkWorld();
+  const { act, registry, vault, storeOf } = checkFixture();
   await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
   const gone = [{ name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' }];
   let faults: typeof gone = [];

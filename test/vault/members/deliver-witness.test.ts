@@ -3,19 +3,19 @@ import { evaluateMemberAlarms } from '../../../src/core/members/alarms.ts';
 import { readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 const isFile = (key: string) => key.endsWith('.rlp');
 const bodies = (of: string, count: number) => Array.from({ length: count }, (_, n) => bytes(`${of} ${n}`));
 
 /** A world in which what is put into each member's store is written down. */
-function witnessWorld() {
-  const world = createDeliveryFixture();
-  const { act, storeOf, held, shared, vault } = world;
+function witnessFixture() {
+  const fixture = createDeliveryFixture();
+  const { act, storeOf, held, shared, vault } = fixture;
   const puts = new Map<string, string[]>();
   const join = async (member: string, ...wishes: { chainFiles: boolean }[]) => {
-    await world.join(member);
+    await fixture.join(member);
     for (const wish of wishes) await act(member, { what: 'set', ...wish });
     const own: string[] = [];
     puts.set(member, own);
@@ -27,7 +27,7 @@ function witnessWorld() {
     return found.value;
   };
   return {
-    ...world,
+    ...fixture,
     join,
     memberNow,
     take: (member: string, chainFiles: boolean) => act(member, { what: 'set', chainFiles }),
@@ -38,13 +38,13 @@ function witnessWorld() {
     lacks: (member: string) => shared().filter((key) => !held(member).includes(key)),
     /** Keys that its receipts list, each as often as they do. */
     listed: async (member: string) =>
-      (await world.receipts(member)).flatMap(({ value }) => value.delivered.map(({ key }) => key)).sort(),
+      (await fixture.receipts(member)).flatMap(({ value }) => value.delivered.map(({ key }) => key)).sort(),
   };
 }
 
 describe('a member that takes no chain files', () => {
   test('gets all else of the history, no byte of a file, and is whole', async () => {
-    const { history, join, run, held, shared, receipts, status, cursor } = witnessWorld();
+    const { history, join, run, held, shared, receipts, status, cursor } = witnessFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
     await join('bank-a', { chainFiles: false });
@@ -59,7 +59,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('has a manifest only behind all else that it cites', async () => {
-    const { history, join, run, putsOf, storeOf, vault } = witnessWorld();
+    const { history, join, run, putsOf, storeOf, vault } = witnessFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a', { chainFiles: false });
     const order: string[] = [];
@@ -73,7 +73,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('and takes them from now on gets the files of all manifests, and nothing that it has', async () => {
-    const { history, second, join, run, putsOf, take, shared, listed, status, cursor, lacks } = witnessWorld();
+    const { history, second, join, run, putsOf, take, shared, listed, status, cursor, lacks } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(`a ${n}`), bytes(`b ${n}`));
     await second.seal(bytes('c'));
     await join('bank-a', { chainFiles: false });
@@ -96,7 +96,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('and took them before keeps what it has, and gets only what it missed when it takes them again', async () => {
-    const { history, join, run, putsOf, take, shared, held, listed } = witnessWorld();
+    const { history, join, run, putsOf, take, shared, held, listed } = witnessFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     await run();
@@ -113,7 +113,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('whichever way it turns in the middle of a manifest, nothing is put there twice', async () => {
-    const { history, join, run, putsOf, take, shared, listed, lacks } = witnessWorld();
+    const { history, join, run, putsOf, take, shared, listed, lacks } = witnessFixture();
     await history.seal(...bodies('a', 30));
     await join('bank-a');
     for (const [chainFiles, objects] of [
@@ -134,7 +134,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('keeps in mind what it has of the next manifest while it is filled with the files of those before', async () => {
-    const { history, join, run, putsOf, take, shared, listed, cursor } = witnessWorld();
+    const { history, join, run, putsOf, take, shared, listed, cursor } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(...bodies(`${n}`, 2));
     await join('bank-a', { chainFiles: false });
     await run();
@@ -148,7 +148,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('goes on so within the same delivery, when it says so while files are on their way', async () => {
-    const { history, join, run, held, storeOf, take, later, shared } = witnessWorld();
+    const { history, join, run, held, storeOf, take, later, shared } = witnessFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     storeOf('bank-a').onPut = ({ key }) => {
@@ -165,7 +165,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('keeps no sound manifest from others by what it has of a damaged one', async () => {
-    const { history, vault, join, run, take, act, held } = witnessWorld();
+    const { history, vault, join, run, take, act, held } = witnessFixture();
     for (const body of ['a', 'b']) await history.seal(bytes(body));
     await join('bank-a');
     await join('bank-b');
@@ -182,7 +182,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('is no laggard for what it went without: that is a backfill', async () => {
-    const { history, join, run, take, later, status } = witnessWorld();
+    const { history, join, run, take, later, status } = witnessFixture();
     await join('bank-a', { chainFiles: false });
     await history.seal(bytes('a'));
     await run();
@@ -198,7 +198,7 @@ describe('a member that takes no chain files', () => {
   });
 
   test('is not filled with files under other manifests than it has', async () => {
-    const { history, join, run, take, held, vault } = witnessWorld();
+    const { history, join, run, take, held, vault } = witnessFixture();
     for (let n = 0; n < 3; n++) await history.seal(bytes(String(n)));
     await join('bank-a', { chainFiles: false });
     await run();

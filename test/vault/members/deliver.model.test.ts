@@ -181,9 +181,9 @@ class Run {
       if (now.since !== since || now.state === 'suspended') continue;
       model.broken.push(`${member} refused, and is ${now.state}`);
     }
-    const told = ended.error instanceof Error && ended.error.message === 'told to end';
+    const wasStopped = ended.error instanceof Error && ended.error.message === 'told to end';
     if (ended.failed || asked.bounds !== undefined || asked.patience !== undefined) return;
-    if (ended.error !== undefined && !told && !(damaged !== undefined && isDamageError(ended.error))) {
+    if (ended.error !== undefined && !wasStopped && !(damaged !== undefined && isDamageError(ended.error))) {
       model.broken.push(`a delivery rejected: ${ended.error instanceof Error ? ended.error.message : 'no error'}`);
     }
     const node = damaged?.startsWith('chain/') ? damaged.split('/')[1] : undefined;

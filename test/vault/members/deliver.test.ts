@@ -3,7 +3,7 @@ import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
@@ -231,8 +231,8 @@ describe('delivery', () => {
     later(61);
     await run();
     expect(held('bank-a')).toEqual(shared());
-    const said = (await receipts('bank-a')).flatMap(({ value }) => value.delivered.map(({ key }) => key));
-    expect(said.sort()).toEqual(shared());
+    const receiptKeys = (await receipts('bank-a')).flatMap(({ value }) => value.delivered.map(({ key }) => key));
+    expect(receiptKeys.sort()).toEqual(shared());
   });
 
   test('goes on in bounded batches, each with a receipt that is chained to the one before', async () => {

@@ -21,7 +21,7 @@ async function chainOf(manifests: number, filesAManifest = 1) {
   const calls: string[] = [];
   const atOnce = { now: 0, most: 0 };
   const hooks = { before: async (_: string): Promise<void> => {} };
-  const told = async <T>(what: string, key: string, answer: () => Promise<T>): Promise<T> => {
+  const track = async <T>(what: string, key: string, answer: () => Promise<T>): Promise<T> => {
     calls.push(`${what} ${key}`);
     atOnce.now += 1;
     atOnce.most = Math.max(atOnce.most, atOnce.now);
@@ -33,8 +33,8 @@ async function chainOf(manifests: number, filesAManifest = 1) {
     }
   };
   const vault: Vault = Object.assign(Object.create(memory) as MemoryVault, {
-    get: (key: string) => told('get', key, () => memory.get(key)),
-    stat: (key: string) => told('stat', key, () => memory.stat(key)),
+    get: (key: string) => track('get', key, () => memory.get(key)),
+    stat: (key: string) => track('stat', key, () => memory.stat(key)),
     list: (prefix: string, after?: string) => {
       calls.push(`list ${prefix}`);
       return memory.list(prefix, after);

@@ -18,11 +18,11 @@ import {
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
 import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 /** A member with three receipts and two proofs. */
-async function world() {
+async function fixture() {
   const made = createDeliveryFixture();
   const { vault, history, joinReadable, run, readBack, later } = made;
   await history.seal(Buffer.from('a'));
@@ -45,10 +45,10 @@ async function world() {
   return { ...made, member, json, signAgain };
 }
 
-type World = Awaited<ReturnType<typeof world>>;
+type World = Awaited<ReturnType<typeof fixture>>;
 const receipt = (n: number): string => getDeliveryReceiptKey('bank-a', n);
 
-const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, named: string])[] = [
+const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown, named: string])[] = [
   [
     'whose signature is another’s',
     async ({ vault, json }) => {
@@ -117,7 +117,7 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
 
 describe('what was delivered is told by receipts that are as they were signed', () => {
   test('and by each key that signed them, read once', async () => {
-    const { vault, member } = await world();
+    const { vault, member } = await fixture();
     const read: string[] = [];
     const counting = Object.assign(Object.create(vault) as typeof vault, {
       get: (key: string) => {
@@ -133,7 +133,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
   });
 
   test.each(BAD)('one %s is refused by name, and nothing counts as delivered', async (_, spoil, named) => {
-    const made = await world();
+    const made = await fixture();
     const { vault, member, run, history, held } = made;
     await spoil(made);
     const refused = { name: 'NotADocument', message: expect.stringContaining(named) };
@@ -148,7 +148,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
   });
 
   test('one that says it is the first of more, and a first one that cites another, are refused', async () => {
-    const { vault, member, json, signAgain } = await world();
+    const { vault, member, json, signAgain } = await fixture();
     await signAgain(receipt(1), { ...json(receipt(1)), previous: 'a'.repeat(64) });
     for (const n of [2, 3]) vault.objects.delete(receipt(n));
     const named = expect.stringContaining(`${receipt(1)} does not cite`);
@@ -156,7 +156,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
   });
 
   test('a proof whose signature does not fit is refused by name', async () => {
-    const { vault, member, readBack, history, run } = await world();
+    const { vault, member, readBack, history, run } = await fixture();
     const bytes = vault.objects.get(getReadBackKey('bank-a', 2)) ?? new Uint8Array();
     vault.objects.set(getSignatureKey(getReadBackKey('bank-a', 2), sha256(bytes)), await createToySigner().sign(bytes));
     const refused = { name: 'NotADocument', message: expect.stringContaining('proofs/bank-a/00000002.json') };

@@ -6,7 +6,7 @@ import { checkDestinationAndRecordResult } from '../../../src/vault/members/chec
 import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -66,14 +66,15 @@ describe('a delivery to a store that never answers', () => {
     };
     const time = new VirtualTime();
     expect(await time.drive(run({}, never, time))).toMatchObject({ 'bank-a': { outcome: 'failed' } });
-    const said = async () => (await receipts('bank-a')).flatMap(({ value }) => value.delivered.map(({ key }) => key));
-    expect((await said()).toSorted()).toEqual(held('bank-a'));
+    const receiptKeys = async () =>
+      (await receipts('bank-a')).flatMap(({ value }) => value.delivered.map(({ key }) => key));
+    expect((await receiptKeys()).toSorted()).toEqual(held('bank-a'));
     expect(held('bank-a')).toContain('chain/consortium/manifests/00000002.json');
-    const before = await said();
+    const before = await receiptKeys();
     store.onPut = () => {};
     store.release();
     await turnOver();
-    expect(await said()).toEqual(before);
+    expect(await receiptKeys()).toEqual(before);
     later(61);
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
     expect(held('bank-a')).toEqual(shared());

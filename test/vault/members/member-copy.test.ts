@@ -4,19 +4,19 @@ import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { createMemberCopy, createThreeRunHistory } from '../../support/members/copy.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryFixture;
+let fixture: HistoryFixture;
 beforeAll(async () => {
-  world = await createThreeRunHistory();
+  fixture = await createThreeRunHistory();
 });
 
 async function prove(vault: MemoryVault, more = {}) {
   const options = {
     vault,
-    publicKeys: [world.keys.publicKey],
+    publicKeys: [fixture.keys.publicKey],
     lookupProtocol: getProtocol,
     depth: 'bytes' as const,
     newest: true,
@@ -45,7 +45,7 @@ test('a member that has the earlier public key alone accepts its successor, and 
 
 describe('what lies at a member', () => {
   test('is proven whole, every byte of every file, without a word of sets or leases', async () => {
-    const vault = await createMemberCopy(world.vault);
+    const vault = await createMemberCopy(fixture.vault);
     expect([...vault.objects.keys()].filter((key) => /^(sets|leases)\//.test(key))).toEqual([]);
     const files = [...vault.objects].filter(([key]) => key.endsWith('.rlp'));
     const bytes = files.reduce((sum, [, each]) => sum + each.length, 0);
@@ -54,19 +54,19 @@ describe('what lies at a member', () => {
   });
 
   test('is proven while manifests are on their way; what they will cite is told, and no obstacle', async () => {
-    const { status, codes, heads, all } = await prove(await createMemberCopy(world.vault, 2));
+    const { status, codes, heads, all } = await prove(await createMemberCopy(fixture.vault, 2));
     expect([status, codes]).toEqual(['proven', ['OBJECT_UNCITED']]);
     expect(heads).toMatchObject([{ seq: 2 }]);
     expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} cites`);
   });
 
   test('is unknown before the first manifest has come', async () => {
-    const { status, codes } = await prove(await createMemberCopy(world.vault, 0));
+    const { status, codes } = await prove(await createMemberCopy(fixture.vault, 0));
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });
 
   test('is found from the folder or bucket that the share lies in', async () => {
-    const share = await createMemberCopy(world.vault);
+    const share = await createMemberCopy(fixture.vault);
     const bucket = new MemoryVault();
     for (const [key, bytes] of share.objects) await bucket.putOnce(`ledgerhold/lab/bank-a/${key}`, bytes);
     const { status, all } = await prove(bucket);
@@ -81,7 +81,7 @@ describe('what lies at a member', () => {
     'zzz/1.json',
     'keyring/1.pem',
   ])('a stranger’s %s is told, and no obstacle', async (key) => {
-    const vault = await createMemberCopy(world.vault);
+    const vault = await createMemberCopy(fixture.vault);
     await vault.putOnce(key, Buffer.from('x'));
     const { status, codes, all } = await prove(vault);
     expect([status, codes]).toEqual(['proven', ['OBJECT_FOREIGN']]);
@@ -89,11 +89,11 @@ describe('what lies at a member', () => {
   });
 
   test('any object that is missing, or has one bit turned over, is found', async () => {
-    const whole = await createMemberCopy(world.vault);
+    const whole = await createMemberCopy(fixture.vault);
     for (const [key, bytes] of whole.objects) {
-      const gone = await createMemberCopy(world.vault);
+      const gone = await createMemberCopy(fixture.vault);
       gone.objects.delete(key);
-      const turned = await createMemberCopy(world.vault);
+      const turned = await createMemberCopy(fixture.vault);
       turned.objects.set(
         key,
         bytes.map((byte, at) => (at === bytes.length >> 1 ? byte ^ 1 : byte)),
@@ -105,7 +105,7 @@ describe('what lies at a member', () => {
   });
 
   test('is refused under another key', async () => {
-    const report = await prove(await createMemberCopy(world.vault), { publicKeys: [generateKeys().publicKey] });
+    const report = await prove(await createMemberCopy(fixture.vault), { publicKeys: [generateKeys().publicKey] });
     expect([report.status, new Set(report.codes)]).toEqual(['violated', new Set(['SIGNER_UNTRUSTED'])]);
   });
 });

@@ -6,7 +6,7 @@ import { hashDestinationUrl } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { findRunsOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 type World = ReturnType<typeof createDeliveryFixture>;

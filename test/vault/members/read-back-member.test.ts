@@ -7,39 +7,39 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
 import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 const DAY = 86_400;
 const HOUR = 3600;
 
 /** A member that lets us read, with a few dozen objects. */
 async function readable(files = 6) {
-  const world = createDeliveryFixture();
-  for (let n = 0; n < files; n++) await world.history.seal(Buffer.from(`file ${n}`));
-  await world.joinReadable('bank-a');
-  await world.run();
-  const store = world.storeOf('bank-a');
+  const fixture = createDeliveryFixture();
+  for (let n = 0; n < files; n++) await fixture.history.seal(Buffer.from(`file ${n}`));
+  await fixture.joinReadable('bank-a');
+  await fixture.run();
+  const store = fixture.storeOf('bank-a');
   const member = async () => {
-    const found = await readMember(world.vault, 'bank-a');
+    const found = await readMember(fixture.vault, 'bank-a');
     if (found === undefined) throw new Error('bank-a is gone');
     return found.value;
   };
-  const newest = async () => (await loadNewestReadBack(world.vault, await member())).newest;
+  const newest = async () => (await loadNewestReadBack(fixture.vault, await member())).newest;
   const week = async (bytes = 1e9) => {
     const ends = [];
     for (let n = 0; n < READ_BACK_DAYS; n++) {
-      ends.push(await world.readBack('bank-a', { bytes }));
-      world.later(DAY);
+      ends.push(await fixture.readBack('bank-a', { bytes }));
+      fixture.later(DAY);
     }
     return ends;
   };
   return {
-    ...world,
+    ...fixture,
     store,
     member,
     newest,
     week,
-    status: async () => readMemberStatusWithEstimate(world.vault, await member()),
+    status: async () => readMemberStatusWithEstimate(fixture.vault, await member()),
   };
 }
 

@@ -14,15 +14,15 @@ import {
 import { endorseKey } from '../../../src/vault/trust.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const DAY = 86_400;
 
 /** Two members of two chains; bank-a has four receipts of two registrations, and a week of proofs. */
 async function filled() {
-  const world = createDeliveryFixture();
-  const { history, second, run, readBack, later, join, joinReadable } = world;
+  const fixture = createDeliveryFixture();
+  const { history, second, run, readBack, later, join, joinReadable } = fixture;
   await history.seal(Buffer.from('a'), Buffer.from('b'));
   await join('bank-b');
   await joinReadable('bank-a');
@@ -37,14 +37,14 @@ async function filled() {
   await readBack('bank-a', { bytes: 1_500 });
   later(DAY / 24);
   for (let day = 0; day < 7; day++, later(DAY)) await readBack('bank-a');
-  return world;
+  return fixture;
 }
 
 type World = Awaited<ReturnType<typeof filled>>;
-let world: World;
+let fixture: World;
 let publicKey: string;
 beforeAll(async () => {
-  world = await filled();
+  fixture = await filled();
   publicKey = await unprovenSigner.publicKeyPem();
 });
 
@@ -55,7 +55,7 @@ type Objects = Map<string, Uint8Array>;
 
 async function changed(change: (objects: Objects) => unknown): Promise<MemoryVault> {
   const vault = new MemoryVault();
-  for (const [key, bytes] of world.vault.objects) vault.objects.set(key, Uint8Array.from(bytes));
+  for (const [key, bytes] of fixture.vault.objects) vault.objects.set(key, Uint8Array.from(bytes));
   await change(vault.objects);
   return vault;
 }
@@ -63,7 +63,7 @@ async function changed(change: (objects: Objects) => unknown): Promise<MemoryVau
 const codes = ({ members }: VerifyReport, member = 'bank-a') => [
   ...new Set(members.find((each) => each.member === member)?.findings.map(({ code }) => code)),
 ];
-const told = (report: VerifyReport) => report.members.flatMap(({ findings }) => findings);
+const getFindings = (report: VerifyReport) => report.members.flatMap(({ findings }) => findings);
 const receipt = (n: number, member = 'bank-a'): string => getDeliveryReceiptKey(member, n);
 const proof = (n: number): string => getReadBackKey('bank-a', n);
 
@@ -237,10 +237,10 @@ const WRONG: readonly Wrong[] = [
 
 describe('what members were given', () => {
   test('is proven by its receipts and proofs, a line a member', async () => {
-    const report = await prove(world.vault);
-    expect([told(report), report.findings, report.status]).toEqual([[], [], 'proven']);
-    const objects = world.shared().length;
-    const newest = sha256(world.vault.objects.get(receipt(4)) ?? Buffer.of());
+    const report = await prove(fixture.vault);
+    expect([getFindings(report), report.findings, report.status]).toEqual([[], [], 'proven']);
+    const objects = fixture.shared().length;
+    const newest = sha256(fixture.vault.objects.get(receipt(4)) ?? Buffer.of());
     expect(report.members).toMatchObject([
       { member: 'bank-a', status: 'proven', receipts: 4, proofs: 8, totals: { objects }, head: { sha256: newest } },
       { member: 'bank-b', status: 'proven', receipts: 4, proofs: 0, totals: { objects } },
@@ -249,7 +249,7 @@ describe('what members were given', () => {
 
   test.each(WRONG)('%s is found by name', async (_, spoil, code, about) => {
     const report = await prove(await changed(spoil));
-    expect(told(report).map(({ code: each, about: what }) => [each, what])).toContainEqual([code, about]);
+    expect(getFindings(report).map(({ code: each, about: what }) => [each, what])).toContainEqual([code, about]);
     expect([report.status, codes(report, 'bank-b')]).toEqual(['violated', []]);
   });
 
@@ -265,7 +265,7 @@ describe('what members were given', () => {
   });
 
   test('one bit of any receipt, proof or signature of theirs makes it violated', async () => {
-    for (const [key, bytes] of world.vault.objects) {
+    for (const [key, bytes] of fixture.vault.objects) {
       if (!/^(deliveries|proofs)\//.test(key)) continue;
       const vault = await changed((all) => {
         const at = Math.floor(bytes.length / 2);
@@ -277,7 +277,7 @@ describe('what members were given', () => {
 
   test('any receipt, proof or signature that is missing shows, but the newest receipt of which no proof tells', async () => {
     const unseen = [receipt(4, 'bank-b'), proof(8)];
-    for (const key of world.vault.objects.keys()) {
+    for (const key of fixture.vault.objects.keys()) {
       if (!/^(deliveries|proofs)\//.test(key) || unseen.includes(key)) continue;
       expect([key, (await prove(await changed((all) => all.delete(key)))).status]).not.toEqual([key, 'proven']);
     }
@@ -311,9 +311,9 @@ describe('what members were given', () => {
   });
 
   test('is unknown without a key, and refused under another one, in few words however many there are', async () => {
-    const without = await prove(world.vault, { publicKeys: [] });
+    const without = await prove(fixture.vault, { publicKeys: [] });
     expect([codes(without), without.members[0]?.status]).toEqual([['NO_PUBLIC_KEY'], 'unknown']);
-    const other = await prove(world.vault, { publicKeys: [await createToySigner().publicKeyPem()] });
+    const other = await prove(fixture.vault, { publicKeys: [await createToySigner().publicKeyPem()] });
     expect([codes(other), other.members[0]?.status]).toEqual([['SIGNER_UNTRUSTED'], 'violated']);
     expect(other.members[0]?.findings).toHaveLength(3);
     expect(other.members[0]?.findings.at(-1)?.text).toContain('(and 9 more like it)');
@@ -349,7 +349,7 @@ describe('what members were given', () => {
         },
       });
       const report = await prove(seen);
-      expect([moment, growing !== undefined, told(report), report.status]).toEqual([moment, true, [], 'proven']);
+      expect([moment, growing !== undefined, getFindings(report), report.status]).toEqual([moment, true, [], 'proven']);
     }
   });
 
@@ -358,7 +358,7 @@ describe('what members were given', () => {
       for (const key of all.keys()) if (!/^(chain|keys)\/|^format/.test(key)) all.delete(key);
     });
     expect(await prove(share)).toMatchObject({ status: 'proven', members: [] });
-    expect((await prove(world.vault, { sets: ['validator/1'] })).members).toEqual([]);
-    expect(await prove(world.vault, { setsAlone: true })).toMatchObject({ members: [], chains: [] });
+    expect((await prove(fixture.vault, { sets: ['validator/1'] })).members).toEqual([]);
+    expect(await prove(fixture.vault, { setsAlone: true })).toMatchObject({ members: [], chains: [] });
   });
 });

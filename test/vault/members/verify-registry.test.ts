@@ -7,8 +7,8 @@ import { getMemberKey } from '../../../src/vault/layout.ts';
 import { computeSelfDigest } from '../../../src/vault/members/members.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type Objects, parseStoredJson } from '../../support/lies.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { type Objects, parseStoredJson } from '../../support/forge.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 /** `bank-a` has receipts and lets us read, `bank-c` was only registered. */
@@ -21,9 +21,9 @@ async function filled() {
   return all;
 }
 
-let world: Awaited<ReturnType<typeof filled>>;
+let fixture: Awaited<ReturnType<typeof filled>>;
 beforeAll(async () => {
-  world = await filled();
+  fixture = await filled();
 });
 
 const prove = async (vault: MemoryVault): Promise<VerifyReport> =>
@@ -36,12 +36,12 @@ const prove = async (vault: MemoryVault): Promise<VerifyReport> =>
 
 async function changed(change: (objects: Objects) => unknown): Promise<MemoryVault> {
   const vault = new MemoryVault();
-  for (const [key, bytes] of world.vault.objects) vault.objects.set(key, Uint8Array.from(bytes));
+  for (const [key, bytes] of fixture.vault.objects) vault.objects.set(key, Uint8Array.from(bytes));
   await change(vault.objects);
   return vault;
 }
 
-const told = ({ findings, members }: VerifyReport) =>
+const getFindings = ({ findings, members }: VerifyReport) =>
   [...findings, ...members.flatMap((each) => each.findings)].map(({ code, about }) => [code, about]);
 
 const at = (n: number, member = 'bank-a'): string => getMemberKey(member, n);
@@ -99,19 +99,19 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
 
 describe('the registry of members', () => {
   test('is proven if nobody has changed it', async () => {
-    const report = await prove(world.vault);
-    expect([told(report), report.status]).toEqual([[], 'proven']);
+    const report = await prove(fixture.vault);
+    expect([getFindings(report), report.status]).toEqual([[], 'proven']);
   });
 
   test.each(WRONG)('shows %s', async (_, change, code, about) => {
     const report = await prove(await changed(change));
     expect(report.status).toBe('violated');
-    expect(told(report)).toContainEqual([code, about]);
+    expect(getFindings(report)).toContainEqual([code, about]);
   });
 
   test('is unknown if it is gone, because a copy may not have it yet', async () => {
     const report = await prove(await changed((all) => [1, 2, 3].map((n) => all.delete(at(n)))));
-    expect([report.status, told(report)]).toEqual(['unknown', [['REGISTRY_MISSING', at(1)]]]);
+    expect([report.status, getFindings(report)]).toEqual(['unknown', [['REGISTRY_MISSING', at(1)]]]);
   });
 });
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { getReadAt } from '../../../src/core/evidence/queries.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { readEvidence } from '../../../src/vault/evidence/records.ts';
+import { readEvidence } from '../../../src/vault/evidence.ts';
 import { readVaultFormat } from '../../../src/vault/format.ts';
 import { getTombstoneKey } from '../../../src/vault/layout.ts';
 import { type ReadBackPorts, type ReadBackRequest, readBackNode } from '../../../src/vault/read-back/read-back.ts';

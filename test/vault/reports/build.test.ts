@@ -15,16 +15,16 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   CHAIN,
   createGoodDay,
-  createReportWorld,
+  createReportFixture,
   findRow,
   HOUR,
   listResults,
   POLICY,
-  type ReportWorld,
+  type ReportFixture,
   SET_NODE,
   START,
   WITH_CHAIN,
-} from '../../support/reports/world.ts';
+} from '../../support/reports/fixture.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { createTwoAccounts } from '../../support/snapshots/copies.ts';
 
@@ -39,7 +39,7 @@ function createUnreachableVault(): MemoryVault {
   return Object.assign(new MemoryVault(), { get: fail, list: fail });
 }
 
-async function expire({ vault, keys, registry }: ReportWorld, count: number): Promise<void> {
+async function expire({ vault, keys, registry }: ReportFixture, count: number): Promise<void> {
   const ports = { vault, janitor: vault, signer: keys.signer, clock: registry.clock };
   for (const stored of (await Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'))).slice(0, count))
     await expireSet({ stored, snapshots: new Map() }, ['old'], ports);
@@ -47,15 +47,15 @@ async function expire({ vault, keys, registry }: ReportWorld, count: number): Pr
 
 describe('a report as a whole', () => {
   test('of a good day is met, and each row cites a manifest by its true digest', async () => {
-    const world = await createGoodDay();
-    const report = Report.parse(await world.report({ policy: WITH_CHAIN }));
+    const fixture = await createGoodDay();
+    const report = Report.parse(await fixture.report({ policy: WITH_CHAIN }));
     expect(report.result).toBe('met');
     expect(Object.values(listResults(report))).toEqual(Array(6).fill('met'));
     expect(listMetRows(report).map(({ basis }) => basis)).toEqual(Array(11).fill('verified'));
     for (const { evidence } of report.controls.flatMap(({ rows }) => rows)) {
       expect(evidence.some(({ key }) => key.includes('/manifests/'))).toBe(true);
       for (const { key, sha256: digest } of evidence)
-        expect(sha256(world.vault.objects.get(key) as Uint8Array)).toBe(digest);
+        expect(sha256(fixture.vault.objects.get(key) as Uint8Array)).toBe(digest);
     }
   });
 
@@ -68,8 +68,8 @@ describe('a report as a whole', () => {
   });
 
   test('is not met after any one signed document or backed-up file is cut', async () => {
-    const world = await createGoodDay();
-    const { objects } = world.vault;
+    const fixture = await createGoodDay();
+    const { objects } = fixture.vault;
     const kinds = [
       /^sets.*manifests.*1\.json/,
       /receipts.*end/,
@@ -84,7 +84,7 @@ describe('a report as a whole', () => {
     for (const kind of kinds) {
       const [key = '', bytes = new Uint8Array()] = [...objects].find(([each]) => kind.test(each)) ?? [];
       objects.set(key, bytes.subarray(1));
-      const report = await world.report({ policy: WITH_CHAIN });
+      const report = await fixture.report({ policy: WITH_CHAIN });
       expect([key, report.result, listResults(report)['integrity']]).toEqual([key, 'not-met', 'not-met']);
       objects.set(key, bytes);
     }
@@ -95,35 +95,35 @@ describe('a report as a whole', () => {
     ['empty, with a config', undefined, POLICY, 'not-met'],
     ['of a newer format', '{"format":"ledgerhold/vault/2"}', POLICY, 'unknown'],
   ])('of a vault that is %s shows nothing as good', async (_, format, policy, result) => {
-    const world = await createReportWorld();
-    if (format !== undefined) world.vault.objects.set('format.json', Buffer.from(format));
-    const report = await world.report({ policy });
+    const fixture = await createReportFixture();
+    if (format !== undefined) fixture.vault.objects.set('format.json', Buffer.from(format));
+    const report = await fixture.report({ policy });
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
     expect(Object.values(listResults(report))).not.toContain('not-applicable');
   });
 
   test('is not written for an unreachable vault, or that of another network', async () => {
-    const world = await createGoodDay();
-    await expect(world.report({ vault: createUnreachableVault() })).rejects.toThrow(VaultUnavailable);
+    const fixture = await createGoodDay();
+    await expect(fixture.report({ vault: createUnreachableVault() })).rejects.toThrow(VaultUnavailable);
     const policy = { ...POLICY, network: 'other' as never };
-    await expect(world.report({ policy })).rejects.toMatchObject({ name: 'ForeignVault' });
+    await expect(fixture.report({ policy })).rejects.toMatchObject({ name: 'ForeignVault' });
   });
 
   test('is unknown if backups were off and nothing else could be assessed', async () => {
-    const world = await createReportWorld();
-    await world.backUp([-5]);
-    expect((await world.report({ policy: { ...POLICY, nodes: [{ ...SET_NODE, enabled: false }] } })).result).toBe(
+    const fixture = await createReportFixture();
+    await fixture.backUp([-5]);
+    expect((await fixture.report({ policy: { ...POLICY, nodes: [{ ...SET_NODE, enabled: false }] } })).result).toBe(
       'unknown',
     );
   });
 });
 
 describe('the RPO', () => {
-  const assess = async (hours: number[], change?: (world: ReportWorld) => unknown) => {
-    const world = await createReportWorld();
-    await world.backUp(hours);
-    await change?.(world);
-    return findRow(await world.report(), 'rpo');
+  const assess = async (hours: number[], change?: (fixture: ReportFixture) => unknown) => {
+    const fixture = await createReportFixture();
+    await fixture.backUp(hours);
+    await change?.(fixture);
+    return findRow(await fixture.report(), 'rpo');
   };
 
   test.each([
@@ -145,7 +145,7 @@ describe('the RPO', () => {
   });
 
   test('counts backups that have expired since', async () => {
-    expect(await assess(EVERY_4_HOURS, (world) => expire(world, 4))).toMatchObject({ result: 'met' });
+    expect(await assess(EVERY_4_HOURS, (fixture) => expire(fixture, 4))).toMatchObject({ result: 'met' });
   });
 
   test.each([
@@ -156,24 +156,24 @@ describe('the RPO', () => {
   });
 
   test('begins with the first backup if no start was asked for', async () => {
-    const world = await createReportWorld();
-    await world.backUp([12, 16, 20]);
-    const report = await world.report({ skipsTimeBeforeFirstBackup: true });
+    const fixture = await createReportFixture();
+    await fixture.backUp([12, 16, 20]);
+    const report = await fixture.report({ skipsTimeBeforeFirstBackup: true });
     expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
   });
 
   test('is the one that the manifests record, whatever the config says today, until the vault records its end', async () => {
-    const world = await createReportWorld();
+    const fixture = await createReportFixture();
     const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
-    await world.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
+    await fixture.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
     const policies = [[{ ...SET_NODE, enabled: false }], [{ ...SET_NODE, everySeconds: 86_400 }], []];
     for (const policy of [undefined, ...policies.map((nodes) => ({ ...POLICY, nodes }))])
-      expect(findRow(await world.report({ policy }), 'rpo')?.figures).toMatchObject({ exceededSeconds: 10 * 3600 });
-    world.setHour(16);
-    const trust = await loadPinnedAndEndorsedKeys(world.vault, [world.keys.publicKey]);
-    const writer = { ...world.registry, trust, signer: world.keys.signer };
+      expect(findRow(await fixture.report({ policy }), 'rpo')?.figures).toMatchObject({ exceededSeconds: 10 * 3600 });
+    fixture.setHour(16);
+    const trust = await loadPinnedAndEndorsedKeys(fixture.vault, [fixture.keys.publicKey]);
+    const writer = { ...fixture.registry, trust, signer: fixture.keys.signer };
     await updateRecordedSchedule(writer, 'toy-1', () => ({ ...schedule, enabled: false }));
-    expect(findRow(await world.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });
+    expect(findRow(await fixture.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });
   });
 
   test('has no objective without a config', async () => {
@@ -182,22 +182,22 @@ describe('the RPO', () => {
   });
 
   test('of a chain follows its settings, and is only recorded if these excuse time', async () => {
-    const world = await createReportWorld();
-    await world.runChain(0, 6);
-    const assessChain = async () => findRow(await world.report({ policy: WITH_CHAIN }), 'rpo', 'consortium');
+    const fixture = await createReportFixture();
+    await fixture.runChain(0, 6);
+    const assessChain = async () => findRow(await fixture.report({ policy: WITH_CHAIN }), 'rpo', 'consortium');
     expect(await assessChain()).toMatchObject({ result: 'not-met', figures: { exceededSeconds: 9 * 3600 } });
-    world.setHour(7);
-    await updateChainSettings(world.registry, 'consortium', CHAIN.chain, { enabled: false });
+    fixture.setHour(7);
+    await updateChainSettings(fixture.registry, 'consortium', CHAIN.chain, { enabled: false });
     expect(await assessChain()).toMatchObject({ result: 'met', basis: 'recorded', gaps: [{ kind: 'off' }] });
   });
 });
 
 describe('encryption and the second copy', () => {
   test('one plain backup is named', async () => {
-    const world = await createReportWorld();
-    await world.backUp([0], ['zstd']);
-    await world.backUp([4], ['zstd', 'kms-envelope-v1']);
-    expect(findRow(await world.report(), 'encryption')).toMatchObject({
+    const fixture = await createReportFixture();
+    await fixture.backUp([0], ['zstd']);
+    await fixture.backUp([4], ['zstd', 'kms-envelope-v1']);
+    expect(findRow(await fixture.report(), 'encryption')).toMatchObject({
       result: 'not-met',
       text: '1 of 2 backups encrypted, with AWS KMS.',
       details: ['toy-1/1 is not encrypted'],
@@ -205,37 +205,41 @@ describe('encryption and the second copy', () => {
   });
 
   test('a dump in chunks counts by its chunks, until it expires', async () => {
-    const world = await createReportWorld();
+    const fixture = await createReportFixture();
     const toChunks = async (captured: Captured): Promise<Captured> => {
       const [whole] = captured.artifacts as [Artifact];
       const piece = { ...whole, key: whole.key.replace('/runs/', '/pieces/') };
-      await world.vault.putOnce(piece.key, world.vault.objects.get(whole.key) as Uint8Array);
+      await fixture.vault.putOnce(piece.key, fixture.vault.objects.get(whole.key) as Uint8Array);
       const list = toCanonicalBytes({ format: 'ledgerhold/pieces/1', recipients: whole.sha256, pieces: [piece] });
       const key = `${whole.key}.pieces.json`;
-      await world.vault.putOnce(key, list);
+      await fixture.vault.putOnce(key, list);
       return { ...captured, artifacts: [{ ...whole, key, size: list.length, sha256: sha256(list), encodings: [] }] };
     };
-    await world.backUp([0], [], 'toy-1', toChunks);
-    await world.backUp([4], ['age'], 'toy-1', toChunks);
-    expect(findRow(await world.report(), 'encryption')?.figures).toMatchObject({ encrypted: 1, plain: 1 });
-    await expire(world, 1);
-    expect(findRow(await world.report(), 'encryption')?.figures).toMatchObject({ encrypted: 1, plain: 0, expired: 1 });
+    await fixture.backUp([0], [], 'toy-1', toChunks);
+    await fixture.backUp([4], ['age'], 'toy-1', toChunks);
+    expect(findRow(await fixture.report(), 'encryption')?.figures).toMatchObject({ encrypted: 1, plain: 1 });
+    await expire(fixture, 1);
+    expect(findRow(await fixture.report(), 'encryption')?.figures).toMatchObject({
+      encrypted: 1,
+      plain: 0,
+      expired: 1,
+    });
   });
 
   test('a volume snapshot is not known to be encrypted, and has no second copy', async () => {
-    const world = await createReportWorld();
-    await world.backUp([0], ['age'], 'toy-1', async (captured) => ({
+    const fixture = await createReportFixture();
+    await fixture.backUp([0], ['age'], 'toy-1', async (captured) => ({
       ...captured,
       notes: { volumeSnapshot: 'ns/one' },
     }));
-    await world.copy();
-    expect(listResults(await world.report())).toMatchObject({ encryption: 'unknown', 'second-copy': 'not-met' });
+    await fixture.copy();
+    expect(listResults(await fixture.report())).toMatchObject({ encryption: 'unknown', 'second-copy': 'not-met' });
   });
 
   test('a snapshot counts by its key, and by the record of its copy', async () => {
     const rds = createTwoAccounts();
     const { vault, second, keys } = rds;
-    const report = async () => (await createReportWorld()).report({ vault, second, publicKeys: [keys.publicKey] });
+    const report = async () => (await createReportFixture()).report({ vault, second, publicKeys: [keys.publicKey] });
     await rds.seal('first');
     await copyMissingVaultObjects(vault, second);
     const before = await report();
@@ -250,17 +254,17 @@ describe('encryption and the second copy', () => {
     ['toy-1', /at-4\/1\/app\.bin/, /toy-1\/2: in the second vault/],
     ['consortium', /\.rlp/, /consortium\/1: in the second vault/],
   ])('%s has no second copy without %s', async (node, missing, detail) => {
-    const world = await createGoodDay();
-    for (const key of world.second.objects.keys()) if (missing.test(key)) world.second.objects.delete(key);
-    const row = findRow(await world.report({ policy: WITH_CHAIN }), 'second-copy', node);
+    const fixture = await createGoodDay();
+    for (const key of fixture.second.objects.keys()) if (missing.test(key)) fixture.second.objects.delete(key);
+    const row = findRow(await fixture.report({ policy: WITH_CHAIN }), 'second-copy', node);
     expect([row?.result, row?.details[0]]).toEqual(['not-met', expect.stringMatching(detail)]);
   });
 
   test('a fresh backup may still be on its way, and an expired one is not counted', async () => {
-    const world = await createGoodDay();
-    await world.backUp([23]);
-    await expire(world, 2);
-    const row = findRow(await world.report(), 'second-copy');
+    const fixture = await createGoodDay();
+    await fixture.backUp([23]);
+    await expire(fixture, 2);
+    const row = findRow(await fixture.report(), 'second-copy');
     expect(row).toMatchObject({ result: 'met', figures: { copied: 4, pending: 1 } });
   });
 
@@ -301,27 +305,27 @@ describe('restore tests', () => {
     ['before the period, and not due again', [[-100, {}]], 30, 'met'],
     ['before the period, and overdue', [[-100, {}]], 2, 'not-met'],
   ] as const)('%s', async (_, tests, restoreTestDays, result) => {
-    const world = await createReportWorld();
-    await world.backUp([-101, 0]);
-    for (const [hour, changes] of tests) await world.testRestore(hour, changes);
-    expect(findRow(await world.report({ policy: { ...POLICY, restoreTestDays } }), 'restore-tests')?.result).toBe(
+    const fixture = await createReportFixture();
+    await fixture.backUp([-101, 0]);
+    for (const [hour, changes] of tests) await fixture.testRestore(hour, changes);
+    expect(findRow(await fixture.report({ policy: { ...POLICY, restoreTestDays } }), 'restore-tests')?.result).toBe(
       result,
     );
   });
 });
 
 describe('a member', () => {
-  const assess = async (story: (world: ReportWorld) => Promise<unknown>) => {
-    const world = await createReportWorld();
-    await world.join(0, 'bank-a');
-    await world.runChain(1);
-    await story(world);
-    const report = await world.report({ policy: WITH_CHAIN, now: new Date(START + 25 * HOUR) });
+  const assess = async (story: (fixture: ReportFixture) => Promise<unknown>) => {
+    const fixture = await createReportFixture();
+    await fixture.join(0, 'bank-a');
+    await fixture.runChain(1);
+    await story(fixture);
+    const report = await fixture.report({ policy: WITH_CHAIN, now: new Date(START + 25 * HOUR) });
     return (member = 'bank-a') => findRow(report, 'members', member);
   };
 
   test('who got a run late, or never, was not served', async () => {
-    expect((await assess((world) => world.deliver(9)))()).toMatchObject({
+    expect((await assess((fixture) => fixture.deliver(9)))()).toMatchObject({
       result: 'not-met',
       details: ['consortium/1: late by 2 h'],
     });
@@ -329,13 +333,13 @@ describe('a member', () => {
   });
 
   test('who pauses is not owed later runs, and one who joins later has no deadline for earlier ones', async () => {
-    const row = await assess(async (world) => {
-      await world.deliver(2);
-      await world.act(3, 'bank-a', { what: 'set', environmentBackupTarget: false });
-      await world.runChain(7);
-      await world.join(20, 'bank-b');
-      await world.deliver(21);
-      await world.join(22, 'bank-c');
+    const row = await assess(async (fixture) => {
+      await fixture.deliver(2);
+      await fixture.act(3, 'bank-a', { what: 'set', environmentBackupTarget: false });
+      await fixture.runChain(7);
+      await fixture.join(20, 'bank-b');
+      await fixture.deliver(21);
+      await fixture.join(22, 'bank-c');
     });
     expect(row()).toMatchObject({ result: 'met', figures: { due: 1, longestWaitSeconds: 3600 } });
     expect(row('bank-b')).toMatchObject({ result: 'met', figures: { delivered: 2 } });

@@ -13,20 +13,20 @@ import {
 } from '../../../src/vault/verify/report-files.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
-import { createGoodDay, type ReportWorld, WITH_CHAIN } from '../../support/reports/world.ts';
+import { createGoodDay, type ReportFixture, WITH_CHAIN } from '../../support/reports/fixture.ts';
 import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-let world: ReportWorld;
+let fixture: ReportFixture;
 let report: Report;
 let files: Record<keyof ReportFiles, Uint8Array>;
 beforeAll(async () => {
-  world = await createGoodDay();
-  report = await world.report();
-  files = (await sealReport(report, world.keys.signer)).files as typeof files;
+  fixture = await createGoodDay();
+  report = await fixture.report();
+  files = (await sealReport(report, fixture.keys.signer)).files as typeof files;
 });
 
 const listCodes = async (changed: Partial<ReportFiles>, trusted?: string[]) => {
-  const keys = new Set(trusted ?? [await world.keys.signer.fingerprint()]);
+  const keys = new Set(trusted ?? [await fixture.keys.signer.fingerprint()]);
   return (await verifyReportFiles('r', { ...files, ...changed }, keys)).findings.map(({ code }) => code);
 };
 const replace = (bytes: Uint8Array, from: string, to: string) =>
@@ -48,8 +48,8 @@ test('a signed report verifies, and any change to it is found', async () => {
 });
 
 test('its signature is not one of a document, and that of a document is not one of a report', async () => {
-  expect(verifySignature(world.keys.publicKey, files.json, files.sig)).toBe(false);
-  expect(await listCodes({ sig: await world.keys.signer.sign(files.json) })).toEqual(['SIGNATURE_WRONG']);
+  expect(verifySignature(fixture.keys.publicKey, files.json, files.sig)).toBe(false);
+  expect(await listCodes({ sig: await fixture.keys.signer.sign(files.json) })).toEqual(['SIGNATURE_WRONG']);
 });
 
 test('verifying a vault covers its reports', async () => {

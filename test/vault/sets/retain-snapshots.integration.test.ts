@@ -22,12 +22,12 @@ const keys = generateKeys();
 const at = (day: number, hour = 0) => new Date(Date.UTC(2026, 10, day, hour));
 const NOW = at(9);
 
-function world() {
+function fixture() {
   const clock = { now: () => NOW };
   const rds = createFakeRds(clock);
   rds.addInstance('app-db');
   rds.addCluster('ledger-db');
-  rds.world.course = () => () => ({ status: 'available' });
+  rds.state.course = () => () => ({ status: 'available' });
   const janitor = createSnapshotJanitor(rds.client(), 'toy-net');
   const vault = new MemoryVault();
   const plan = async (keepLast: number, snapshots = true) =>
@@ -42,12 +42,12 @@ function world() {
       ...(snapshots && { snapshots: await janitor.list('toy-1') }),
     });
   const ports = { vault, janitor: vault, signer: keys.signer, clock, snapshots: janitor };
-  const ids = () => [...rds.world.snapshots.keys(), ...rds.world.clusterSnapshots.keys()].toSorted();
+  const ids = () => [...rds.state.snapshots.keys(), ...rds.state.clusterSnapshots.keys()].toSorted();
   return { rds, vault, janitor, ports, plan, ids };
 }
 
 /** The application's database is an instance and the ledger's a cluster; a set holds references to their snapshots. */
-function snapshotSteps({ rds, vault }: ReturnType<typeof world>, slot: string, now: Date) {
+function snapshotSteps({ rds, vault }: ReturnType<typeof fixture>, slot: string, now: Date) {
   const steps = createToySteps({ vault, keys, now: () => now }, buildToyRun(slot, { reason: 'manual' }));
   const toys = createToyCaptures(vault, healthy, () => now);
   const finish = async (handle: string) => {
@@ -81,7 +81,7 @@ async function takeSnapshot(rds: FakeRds, order: CaptureOrder) {
 }
 
 async function withSets(...times: Date[]) {
-  const made = world();
+  const made = fixture();
   for (const time of times) {
     const steps = snapshotSteps(made, time.toISOString().replaceAll(':', '-'), time);
     await steps.claim();
@@ -96,7 +96,7 @@ const deletions = (rds: FakeRds) => rds.log.filter(({ action }) => action.starts
 describe('retention of sets whose state lies in RDS', () => {
   test('deletes the snapshots of what no rule keeps, of instances and of clusters, and no others', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2), at(3));
-    rds.world.snapshots.set('somebody-else', [...rds.world.snapshots.values()][0] as never);
+    rds.state.snapshots.set('somebody-else', [...rds.state.snapshots.values()][0] as never);
     const before = ids();
     const result = await applyRetention(await plan(2), ports);
     expect(result).toMatchObject({ expired: ['toy-1/1'], busy: [] });
@@ -164,10 +164,10 @@ describe('retention of sets whose state lies in RDS', () => {
 
   test('never passes a snapshot that somebody deleted off as expiry, nor counts its set as the good one', async () => {
     const { rds, plan } = await withSets(at(1), at(2));
-    const [id = ''] = [...rds.world.snapshots.keys()]
-      .filter((name) => rds.world.snapshots.get(name) !== undefined)
+    const [id = ''] = [...rds.state.snapshots.keys()]
+      .filter((name) => rds.state.snapshots.get(name) !== undefined)
       .slice(-1);
-    rds.world.snapshots.delete(id);
+    rds.state.snapshots.delete(id);
     const { damaged, sets } = await plan(1);
     expect(damaged).toMatchObject([{ set: { seq: 2 }, key: expect.stringContaining('app.snapshot.json') }]);
     expect(sets.map(({ keep }) => keep)).toEqual([true, true]);
@@ -217,13 +217,13 @@ describe('retention of sets whose state lies in RDS', () => {
 test('a snapshot is ours by its name and by its tags, never by one of them alone', async () => {
   const { rds, janitor } = await withSets(at(1));
   expect(await janitor.list('toy-1')).toHaveLength(2);
-  const id = [...rds.world.snapshots.keys()][0] ?? '';
-  const snapshot = rds.world.snapshots.get(id);
+  const id = [...rds.state.snapshots.keys()][0] ?? '';
+  const snapshot = rds.state.snapshots.get(id);
   if (snapshot === undefined) throw new Error('there is one');
   const { TagList: _, ...untagged } = snapshot.shape;
-  rds.world.snapshots.set(id, { ...snapshot, shape: untagged });
+  rds.state.snapshots.set(id, { ...snapshot, shape: untagged });
   expect(await janitor.list('toy-1')).toMatchObject([{ kind: 'cluster' }]);
-  rds.world.snapshots.set('hand-made', {
+  rds.state.snapshots.set('hand-made', {
     ...snapshot,
     shape: { ...snapshot.shape, DBSnapshotIdentifier: 'hand-made' },
   });

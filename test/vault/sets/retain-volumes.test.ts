@@ -18,7 +18,7 @@ const at = (day: number) => new Date(Date.UTC(2026, 10, day));
 const clock = { now: () => at(9) };
 
 /** A vault whose sets have the ledger's database in a snapshot of a volume, and the cluster with these snapshots. */
-function world() {
+function fixture() {
   const vault = new MemoryVault();
   const cluster = new Map<string, ManagedVolumeSnapshot>();
   /** That the config names. */
@@ -72,7 +72,7 @@ function world() {
 }
 
 async function withSets(...days: number[]) {
-  const made = world();
+  const made = fixture();
   for (const day of days) await made.capture(day);
   return made;
 }

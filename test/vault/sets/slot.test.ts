@@ -121,11 +121,11 @@ describe('a slot', () => {
   test('with a live lease is not taken; with an expired one it is', async () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
-    const world = { vault, keys, now: () => now };
-    await createToySteps(world, buildToyRun(SLOT)).claim('one');
-    expect(await createToySteps(world, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'running' });
+    const fixture = { vault, keys, now: () => now };
+    await createToySteps(fixture, buildToyRun(SLOT)).claim('one');
+    expect(await createToySteps(fixture, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'running' });
     now = new Date('2026-11-01T00:15:00Z');
-    expect(await createToySteps(world, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'taken', fence: 2 });
+    expect(await createToySteps(fixture, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'taken', fence: 2 });
   });
 
   test('keeps its lease while effects go on', async () => {
@@ -206,8 +206,8 @@ describe('sealing', () => {
   test('refuses a set whose captures started too far apart', async () => {
     const vault = new MemoryVault();
     let hour = 0;
-    const world = { vault, keys, now: () => new Date(Date.UTC(2026, 10, 1, 0, hour)) };
-    const steps = createToySteps(world, buildToyRun(SLOT, { maxSpreadSeconds: 60 }));
+    const fixture = { vault, keys, now: () => new Date(Date.UTC(2026, 10, 1, 0, hour)) };
+    const steps = createToySteps(fixture, buildToyRun(SLOT, { maxSpreadSeconds: 60 }));
     await steps.claim();
     const captures = steps.ports.captures;
     Object.assign(captures, {

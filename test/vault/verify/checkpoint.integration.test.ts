@@ -15,8 +15,8 @@ import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { createMemoryCheckpoints } from '../../support/checkpoints.ts';
-import { forgeDocument, type Objects } from '../../support/lies.ts';
-import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { forgeDocument, type Objects } from '../../support/forge.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -30,27 +30,27 @@ let checkpoints: ReturnType<typeof createMemoryCheckpoints>;
 /** Five runs with deliveries and proofs, a checkpoint, and two more. */
 beforeAll(async () => {
   publicKey = await unprovenSigner.publicKeyPem();
-  const world = createDeliveryFixture();
+  const fixture = createDeliveryFixture();
   const run = async (...texts: string[]) => {
-    await world.history.seal(...texts.map((text) => Buffer.from(text)));
-    await world.run();
-    world.later(DAY);
-    await world.readBack('bank-a');
+    await fixture.history.seal(...texts.map((text) => Buffer.from(text)));
+    await fixture.run();
+    fixture.later(DAY);
+    await fixture.readBack('bank-a');
   };
-  await world.joinReadable('bank-a');
-  await world.join('bank-b');
+  await fixture.joinReadable('bank-a');
+  await fixture.join('bank-b');
   await run('a');
   await run('b', 'b 2');
   // It has left with a part of the second manifest.
-  await world.join('bank-c');
-  await world.run({ objects: 6 });
-  await world.act('bank-c', { what: 'leave' });
+  await fixture.join('bank-c');
+  await fixture.run({ objects: 6 });
+  await fixture.act('bank-c', { what: 'leave' });
   for (const text of ['c', 'd', 'e']) await run(text);
   checkpoints = createMemoryCheckpoints();
-  await since(TimedVault.of(world.vault));
+  await since(TimedVault.of(fixture.vault));
   expect(checkpoints.kept?.members.map(({ isAhead }) => isAhead)).toEqual([false, false, true]);
   for (const text of ['f', 'g']) await run(text);
-  vault = TimedVault.of(world.vault);
+  vault = TimedVault.of(fixture.vault);
 });
 
 const options = (of: TimedVault, key = publicKey) => ({
@@ -145,17 +145,17 @@ describe('with a checkpoint', () => {
 });
 
 test('a set that has expired since then is held to its tombstone', async () => {
-  const world = { vault: new MemoryVault(), keys: generateKeys() };
-  for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(world, slot);
+  const fixture = { vault: new MemoryVault(), keys: generateKeys() };
+  for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(fixture, slot);
   const own = createMemoryCheckpoints();
   const prove = (of: TimedVault) => {
-    const named = { ...options(of, world.keys.publicKey), lookupProtocol: () => toyProtocol };
+    const named = { ...options(of, fixture.keys.publicKey), lookupProtocol: () => toyProtocol };
     return Promise.all([verifyVaultUsingCheckpoints(named, own, BOUNDS), verifyVault(named)]);
   };
-  await prove(TimedVault.of(world.vault));
+  await prove(TimedVault.of(fixture.vault));
   const expired = async (manifest: string) => {
-    const of = TimedVault.of(world.vault);
-    await putSigned(of, world.keys.signer, getTombstoneKey('toy-1', 1), {
+    const of = TimedVault.of(fixture.vault);
+    await putSigned(of, fixture.keys.signer, getTombstoneKey('toy-1', 1), {
       format: 'ledgerhold/tombstone/1',
       network: 'toy-net',
       node: 'toy-1',
@@ -164,7 +164,7 @@ test('a set that has expired since then is held to its tombstone', async () => {
       expiredAt: '2026-11-01T00:00:00.000Z',
       reasons: ['old'],
       removed: [],
-      signer: await world.keys.signer.fingerprint(),
+      signer: await fixture.keys.signer.fingerprint(),
     });
     const [report, full] = await prove(of);
     expect([report.status, codes(report)]).toEqual([full.status, codes(full)]);

@@ -10,22 +10,22 @@ import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../sup
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryFixture;
+let fixture: HistoryFixture;
 beforeAll(async () => {
-  world = await createHistoryFixture(10);
-  await world.run('one');
-  world.node.chain = await extendChain(world.node.chain, 6, buildBranch(6, 2));
-  await world.run('two');
-  await world.run('three');
+  fixture = await createHistoryFixture(10);
+  await fixture.run('one');
+  fixture.node.chain = await extendChain(fixture.node.chain, 6, buildBranch(6, 2));
+  await fixture.run('two');
+  await fixture.run('three');
 });
 
 const prove = (vault: MemoryVault, more = {}): Promise<VerifyReport> =>
-  verifyVault({ vault, publicKeys: [world.keys.publicKey], lookupProtocol: getProtocol, depth: 'bytes', ...more });
+  verifyVault({ vault, publicKeys: [fixture.keys.publicKey], lookupProtocol: getProtocol, depth: 'bytes', ...more });
 
 /** The vault after a change to what lies in it. */
 function changed(change: (objects: Map<string, Uint8Array>) => void): MemoryVault {
   const vault = new MemoryVault();
-  for (const [key, bytes] of world.vault.objects) vault.objects.set(key, Uint8Array.from(bytes));
+  for (const [key, bytes] of fixture.vault.objects) vault.objects.set(key, Uint8Array.from(bytes));
   change(vault.objects);
   return vault;
 }
@@ -35,22 +35,22 @@ const codes = ({ chains, findings }: VerifyReport) =>
 
 describe('the history of a chain', () => {
   test('is proven with its head, and what the chain has left is counted apart', async () => {
-    const report = await prove(world.vault);
+    const report = await prove(fixture.vault);
     expect(codes(report)).toEqual([]);
     expect(report.status).toBe('proven');
     expect(report.chains).toMatchObject([{ node: CHAIN_NODE, files: 3, orphaned: 2, head: { number: 11 } }]);
     expect(report.heads).toMatchObject([{ node: CHAIN_NODE, seq: 3 }]);
-    expect((await prove(world.vault, { expectHead: report.heads[0]?.sha256 })).status).toBe('proven');
+    expect((await prove(fixture.vault, { expectHead: report.heads[0]?.sha256 })).status).toBe('proven');
   });
 
   test('is unknown without a key, and refused under another one', async () => {
-    expect((await prove(world.vault, { publicKeys: [] })).status).toBe('unknown');
-    const other = await prove(world.vault, { publicKeys: [generateKeys().publicKey] });
+    expect((await prove(fixture.vault, { publicKeys: [] })).status).toBe('unknown');
+    const other = await prove(fixture.vault, { publicKeys: [generateKeys().publicKey] });
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
   });
 
   test('one bit of any object but leases makes it violated', async () => {
-    for (const [key, bytes] of world.vault.objects) {
+    for (const [key, bytes] of fixture.vault.objects) {
       const at = Math.floor(bytes.length / 2);
       const vault = changed((objects) => {
         const copy = Uint8Array.from(bytes);
@@ -62,7 +62,7 @@ describe('the history of a chain', () => {
   });
 
   test('any object but a lease that is missing shows', async () => {
-    for (const key of world.vault.objects.keys()) {
+    for (const key of fixture.vault.objects.keys()) {
       // The newest lease may be gone: leases prove nothing.
       if (key.startsWith('leases/')) continue;
       const report = await prove(changed((objects) => objects.delete(key)));
@@ -85,7 +85,7 @@ describe('the history of a chain', () => {
   });
 
   test('a tail that was removed shows against the head that was known', async () => {
-    const { heads } = await prove(world.vault);
+    const { heads } = await prove(fixture.vault);
     const vault = changed((objects) => {
       for (const key of objects.keys()) if (key.includes('/00000003')) objects.delete(key);
     });
@@ -112,12 +112,12 @@ describe('the history of a chain', () => {
     if (third === undefined) throw new Error('there is no third manifest');
     const { value, sha256 } = third;
     const next = { ...value, seq: 4, slot: 'four', previous: sha256, records: [], orphaned: [], ...change(value) };
-    await putSigned(vault, world.keys.signer, getChainManifestKey(CHAIN_NODE, 4), next);
+    await putSigned(vault, fixture.keys.signer, getChainManifestKey(CHAIN_NODE, 4), next);
     return codes(await prove(vault, more));
   }
   const record = async (name: string) => {
-    const found = [...world.vault.objects.keys()].find((key) => key.includes(`records/${name}`)) ?? '';
-    const document = await readDocument(world.vault, found, ChainRecord);
+    const found = [...fixture.vault.objects.keys()].find((key) => key.includes(`records/${name}`)) ?? '';
+    const document = await readDocument(fixture.vault, found, ChainRecord);
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
 

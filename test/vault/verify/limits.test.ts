@@ -6,18 +6,18 @@ import { getLightningKey, getManifestKey } from '../../../src/vault/layout.ts';
 import { type VerifyOptions, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
-import { forgeDocument } from '../../support/lies.ts';
+import { forgeDocument } from '../../support/forge.ts';
 import { createThreeRunHistory } from '../../support/members/copy.ts';
 import { runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryFixture;
+let fixture: HistoryFixture;
 beforeAll(async () => {
-  world = await createThreeRunHistory();
-  for (const slot of ['one', 'two']) await runToyBackup(world, slot, { network: NetworkName.parse('acme') });
+  fixture = await createThreeRunHistory();
+  for (const slot of ['one', 'two']) await runToyBackup(fixture, slot, { network: NetworkName.parse('acme') });
 });
 
 async function limits(more: Partial<VerifyOptions> = {}) {
-  const { vault, keys } = world;
+  const { vault, keys } = fixture;
   const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
   const { status, claimed, skipped } = await verifyVault({ ...options, ...more });
   expect(status).toBe('proven');
@@ -40,7 +40,7 @@ test.each<[string, Partial<VerifyOptions>, string[]]>([
 });
 
 test('verify says that it does not read the changes of a Core Lightning node', async () => {
-  const vault = TimedVault.of(world.vault);
+  const vault = TimedVault.of(fixture.vault);
   vault.objects.set(getLightningKey('shop', 1), Buffer.from('damaged'));
   expect((await limits({ vault })).skipped).toContain('LIGHTNING');
 });
@@ -50,8 +50,8 @@ test('verify says what is only claimed', async () => {
 });
 
 test('the snapshot of a volume is only claimed', async () => {
-  const vault = TimedVault.of(world.vault);
-  await forgeDocument<Manifest>(vault.objects, world.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
+  const vault = TimedVault.of(fixture.vault);
+  await forgeDocument<Manifest>(vault.objects, fixture.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
     facts: { ...facts, [`app.${VOLUME_FACT}`]: 'eu-west-1/snap-1' },
   }));
   expect((await limits({ vault })).claimed).toContain('VOLUMES');

@@ -2,35 +2,35 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { parseStoredJson } from '../../support/lies.ts';
-import { type CommandFixture, createCommandFixture } from '../../support/verb-ports.ts';
+import { type CommandFixture, createCommandFixture } from '../../support/command-fixture.ts';
+import { parseStoredJson } from '../../support/forge.ts';
 
 const DUMP = 'ledgers/splice/data-snapshots/v/1.dump';
 const RECORD = 'ledgers/splice/data-snapshots/v/1.json';
 const SEEN = 'ledgers/canton/rotations/v/slot.json';
 
 describe('verify reads what a ledger’s own commands keep', () => {
-  let world: CommandFixture;
+  let fixture: CommandFixture;
   beforeAll(async () => {
-    world = await createCommandFixture('splice');
+    fixture = await createCommandFixture('splice');
   });
   afterAll(async () => {
-    await world[Symbol.asyncDispose]();
+    await fixture[Symbol.asyncDispose]();
   });
   beforeEach(async () => {
-    await world.clear();
-    const { records } = world.ports();
+    await fixture.clear();
+    const { records } = fixture.ports();
     const dump = await records.store('data-snapshots/v/1.dump', bytes(), 'x');
     await records.putSigned('data-snapshots/v/1.json', { format: 'ledgerhold/splice-data-snapshot/1', dump });
     const seen = { network: 'acme', node: 'v', slot: 'slot', at: '2026-11-01T00:00:00.000Z', keys: {} };
-    const [, signer] = /keys\/(\w+)\.pem/.exec([...world.vault.objects.keys()].join()) ?? [];
+    const [, signer] = /keys\/(\w+)\.pem/.exec([...fixture.vault.objects.keys()].join()) ?? [];
     await records.putSigned('seen.json', { format: 'ledgerhold/keys-seen/1', ...seen, signer });
     move('ledgers/splice/seen', SEEN.replace('.json', ''));
   });
 
   /** A document with its signature. */
   function move(from: string, to: string): void {
-    const { objects } = world.vault;
+    const { objects } = fixture.vault;
     for (const [key, stored] of [...objects].filter(([each]) => each.startsWith(from) && !each.endsWith('.dump'))) {
       objects.delete(key);
       objects.set(key.replace(from, to), stored);
@@ -38,14 +38,17 @@ describe('verify reads what a ledger’s own commands keep', () => {
   }
 
   const edit = (key: string, change: object) => () =>
-    world.vault.objects.set(key, toCanonicalBytes({ ...parseStoredJson<object>(world.vault.objects, key), ...change }));
+    fixture.vault.objects.set(
+      key,
+      toCanonicalBytes({ ...parseStoredJson<object>(fixture.vault.objects, key), ...change }),
+    );
 
   async function* bytes() {
     yield Buffer.alloc(5000, 'state');
   }
 
   function prove(more: Partial<Parameters<typeof verifyVault>[0]> = {}) {
-    const { vault } = world;
+    const { vault } = fixture;
     const publicKeys = [...vault.objects].flatMap(([key, pem]) =>
       key.endsWith('.pem') ? [Buffer.from(pem).toString()] : [],
     );
@@ -58,7 +61,7 @@ describe('verify reads what a ledger’s own commands keep', () => {
   }
 
   const changed = (key: string): Uint8Array => {
-    const stored = Buffer.from(world.vault.objects.get(key) ?? '');
+    const stored = Buffer.from(fixture.vault.objects.get(key) ?? '');
     stored.writeUInt8(stored.readUInt8(stored.length - 9) ^ 1, stored.length - 9);
     return stored;
   };
@@ -74,17 +77,17 @@ describe('verify reads what a ledger’s own commands keep', () => {
   });
 
   test.each([
-    ['a state that was changed', () => world.vault.objects.set(DUMP, changed(DUMP)), 'BYTES_CHANGED'],
-    ['a state that is missing', () => world.vault.objects.delete(DUMP), 'ARTIFACT_MISSING'],
-    ['a state without a record', () => world.vault.objects.delete(RECORD), 'OBJECT_UNCITED'],
+    ['a state that was changed', () => fixture.vault.objects.set(DUMP, changed(DUMP)), 'BYTES_CHANGED'],
+    ['a state that is missing', () => fixture.vault.objects.delete(DUMP), 'ARTIFACT_MISSING'],
+    ['a state without a record', () => fixture.vault.objects.delete(RECORD), 'OBJECT_UNCITED'],
     [
       'a record without a signature',
       () => {
-        for (const key of world.vault.objects.keys()) if (key.endsWith('.sig')) world.vault.objects.delete(key);
+        for (const key of fixture.vault.objects.keys()) if (key.endsWith('.sig')) fixture.vault.objects.delete(key);
       },
       'SIGNATURE_MISSING',
     ],
-    ['a record that is cut', () => world.vault.objects.set(RECORD, Buffer.from('{')), 'DOCUMENT_DAMAGED'],
+    ['a record that is cut', () => fixture.vault.objects.set(RECORD, Buffer.from('{')), 'DOCUMENT_DAMAGED'],
     ['a record that names no state any more', edit(RECORD, { dump: undefined }), 'DOCUMENT_DAMAGED'],
     [
       'a record of a newer version',

@@ -6,10 +6,10 @@ import { buildReading, generateKeys, type Keys, runToyBackup, toyProtocol } from
 const lookupProtocol = () => toyProtocol;
 
 async function threeSets(): Promise<{ vault: MemoryVault; keys: Keys }> {
-  const world = { vault: new MemoryVault(), keys: generateKeys() };
+  const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const slot of ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'])
-    await runToyBackup(world, slot);
-  return world;
+    await runToyBackup(fixture, slot);
+  return fixture;
 }
 
 const prove = (vault: MemoryVault, keys: Keys | undefined, more = {}): Promise<VerifyReport> =>
@@ -127,18 +127,18 @@ describe('verify', () => {
   });
 
   test('a set sealed under reversed edges is refused by the order of the real protocol', async () => {
-    const world = { vault: new MemoryVault(), keys: generateKeys() };
-    await runToyBackup({ ...world, protocol: { ...toyProtocol, order: [['ledger', 'app']], laws: [] } }, 'reversed');
-    const report = await prove(world.vault, world.keys);
+    const fixture = { vault: new MemoryVault(), keys: generateKeys() };
+    await runToyBackup({ ...fixture, protocol: { ...toyProtocol, order: [['ledger', 'app']], laws: [] } }, 'reversed');
+    const report = await prove(fixture.vault, fixture.keys);
     expect(report.status).toBe('violated');
     expect(codes(report)).toEqual(expect.arrayContaining(['ORDER_VIOLATED', 'VERDICT_WRONG']));
   });
 
   test('positions that break the law are a violation, whatever the receipts say of the order', async () => {
-    const world = { vault: new MemoryVault(), keys: generateKeys() };
+    const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     const forked = { app: buildReading('app', 'seen', 8), ledger: buildReading('ledger', 'end', 7) };
-    await runToyBackup({ ...world, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
-    const report = await prove(world.vault, world.keys);
+    await runToyBackup({ ...fixture, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
+    const report = await prove(fixture.vault, fixture.keys);
     expect(report.status).toBe('violated');
     expect(codes(report)).toContain('POSITIONS_VIOLATED');
   });

@@ -9,7 +9,7 @@ import type { ArtifactChunk } from '../../../protocols/fetched.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { parseCanonicalDocument } from '../../../vault/documents.ts';
-import { readEvidenceWithKeys } from '../../../vault/evidence/records.ts';
+import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';

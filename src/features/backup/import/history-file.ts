@@ -1,5 +1,5 @@
 import { HistoryDamaged } from '../../../core/chain/chain.ts';
-import { MAX_JSON_FILE_BYTES } from '../../../core/input/limits.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../../core/json.ts';
 import { describeSchemaError } from '../../../core/schema-error.ts';
 import { readTextFile } from '../../../io/text-file.ts';

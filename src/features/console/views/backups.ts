@@ -8,7 +8,7 @@ import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import type { StoredEvidence } from '../../../vault/evidence/records.ts';
+import type { StoredEvidence } from '../../../vault/evidence.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { NoSuchSet, readManifest, readTombstone, type StoredManifest } from '../../../vault/manifests.ts';
 import { RetentionRefused } from '../../../vault/sets/retain.ts';

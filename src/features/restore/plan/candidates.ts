@@ -4,7 +4,7 @@ import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Candidate } from '../../../core/restore/choose-set.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
-import { readEvidenceWithKeys } from '../../../vault/evidence/records.ts';
+import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import { listRecordedDamage, toDamageFinding } from '../../../vault/verify/recorded-damage.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';

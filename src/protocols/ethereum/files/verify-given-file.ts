@@ -1,4 +1,4 @@
-import { MAX_DAMAGED_TAR_FILES } from '../../../core/input/limits.ts';
+import { MAX_DAMAGED_TAR_FILES } from '../../../core/input-limits.ts';
 import { ArchiveDamaged } from '../../../io/compression/tar.ts';
 import { streamRawFileBytes } from '../../../io/decompressed-file.ts';
 import { createBlockVerifier } from '../blocks/verify-blocks.ts';

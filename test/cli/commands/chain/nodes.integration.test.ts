@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
 
-let world: ChainCli;
+let fixture: ChainCli;
 let now: Date;
-const json = async (...args: string[]) => (await world.cli(...args)).json();
+const json = async (...args: string[]) => (await fixture.cli(...args)).json();
 
 interface Listed {
   readonly node: string;
@@ -13,9 +13,9 @@ interface Listed {
 
 beforeEach(async () => {
   now = new Date('2026-11-01T07:00:00Z');
-  world = await startChainCli(8, () => now);
+  fixture = await startChainCli(8, () => now);
 });
-afterEach(async () => world[Symbol.asyncDispose]());
+afterEach(async () => fixture[Symbol.asyncDispose]());
 
 describe('the chains of a configuration', () => {
   test('are backed up as it says until somebody sets them, which status and serve go by', async () => {
@@ -41,7 +41,7 @@ describe('the chains of a configuration', () => {
     ['consortium', '--times-a-day', '5'],
     ['consortium', '--enable', '--disable'],
   ])('are not set by %s %s %s', async (...args) => {
-    expect((await world.cli('nodes', 'set', ...args)).exit).toBe(2);
+    expect((await fixture.cli('nodes', 'set', ...args)).exit).toBe(2);
     expect((await json('nodes', 'list')).nodes).toMatchObject([{ version: 0 }]);
   });
 });

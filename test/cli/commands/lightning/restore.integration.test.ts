@@ -93,9 +93,9 @@ async function ship(vault: string, version: number) {
   writeFileSync(join(cwd, 'replica/key.pem'), replicaKey, { mode: 0o600 });
   const from = ['--node', 'shop', '--folder', 'replica'];
   for (let shipped: unknown; shipped !== version; ) {
-    const said = await on('old', 'ship', ...from, '--vault', vault, '--recipient', recipient, '--once');
-    expect(said).toMatchObject({ code: 'SHIPPED' });
-    shipped = said['version'];
+    const result = await on('old', 'ship', ...from, '--vault', vault, '--recipient', recipient, '--once');
+    expect(result).toMatchObject({ code: 'SHIPPED' });
+    shipped = result['version'];
   }
 }
 

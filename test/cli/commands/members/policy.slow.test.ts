@@ -159,7 +159,7 @@ const OWN_KEY = put('by the member’s key, by name', { context: { ...once, ...e
 const S3_KEYS = put('by the keys of S3, by name', { context: { ...once, ...encrypted('AES256') } });
 const READ = onFile('GetObject');
 
-const told = async (policy: PolicyDocument, cases: readonly Case[]) => {
+const evaluateCases = async (policy: PolicyDocument, cases: readonly Case[]) => {
   const judge = createMemberIamSimulator(policy);
   const judged = await Promise.all(cases.map(async ([why, call]) => ({ why, allowed: await judge(call) })));
   return { allowed: judged.filter(({ allowed }) => allowed), denied: judged.filter(({ allowed }) => !allowed) };
@@ -192,19 +192,19 @@ describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind
   });
 
   test('lets the delivery role add what is new under the prefix, and the member rule', async () => {
-    expect((await told(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
-    expect((await told(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
+    expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
+    expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
   });
 
   test('lets nobody else, and the role do nothing else', async () => {
-    expect((await told(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
-    expect((await told(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
+    expect((await evaluateCases(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
+    expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
   });
 
   test('gives the role no more where a wider statement stands beside it', async () => {
     const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
     expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
-    expect((await told(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
+    expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
   });
 });
 
@@ -239,8 +239,8 @@ describe('the key that a template makes', () => {
     'by the one for %s is the member’s, and ours through S3 for this bucket',
     async (kind, parse, _plainly, fully) => {
       const { keyPolicy = { Version: '2012-10-17', Statement: [] } } = await reads(parse, ['--for', kind, ...fully]);
-      expect((await told(keyPolicy, MAY)).denied).toEqual([]);
-      expect((await told(keyPolicy, MAY_NOT)).allowed).toEqual([]);
+      expect((await evaluateCases(keyPolicy, MAY)).denied).toEqual([]);
+      expect((await evaluateCases(keyPolicy, MAY_NOT)).allowed).toEqual([]);
     },
   );
 });

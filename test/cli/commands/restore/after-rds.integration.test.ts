@@ -96,7 +96,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('Undo that plan first') });
     expect(await undo('second.json')).toMatchObject({ stdout: expect.stringContaining('ledger-bank-2, in place of') });
     await network.backUp('bank');
-    network.rds.world.instances.delete('ledger');
+    network.rds.state.instances.delete('ledger');
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
@@ -160,7 +160,7 @@ describe('after a restore in RDS', () => {
     await network.cli('restore', 'plan', '--out', 'plan.json');
     const { json } = await network.cli('restore', 'apply', 'plan.json', '--fenced', '--json');
     expect(json()['dropped']).toEqual(dropped);
-    expect(network.rds.world.instances.get('ledger-bank-1')?.shape.MaxAllocatedStorage).toBe(set);
+    expect(network.rds.state.instances.get('ledger-bank-1')?.shape.MaxAllocatedStorage).toBe(set);
   });
 });
 

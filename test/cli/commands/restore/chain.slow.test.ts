@@ -18,13 +18,13 @@ import { listProcesses, pollUntilDefined } from '../../../support/processes.ts';
 const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-chain-'));
 afterAll(() => rm(folder, { recursive: true }));
 
-let world: HistoryFixture;
+let fixture: HistoryFixture;
 let client: Awaited<ReturnType<typeof installToyClient>>;
 let head: string;
 
 /** The world's objects as a folder, as they are now. */
 async function vaultNamed(name: string): Promise<string> {
-  for (const [key, bytes] of world.vault.objects) {
+  for (const [key, bytes] of fixture.vault.objects) {
     const file = join(folder, name, key);
     await mkdir(join(file, '..'), { recursive: true });
     await writeFile(file, bytes);
@@ -58,12 +58,12 @@ const apply = (file: string, to: string, env: Readonly<Record<string, string>> =
   );
 
 beforeAll(async () => {
-  world = await createHistoryFixture(10, { blocksPerFile: 4, compression: 'zstd' });
-  await world.run('one');
+  fixture = await createHistoryFixture(10, { blocksPerFile: 4, compression: 'zstd' });
+  await fixture.run('one');
   client = await installToyClient(folder);
-  const { hashes } = world.node.chain;
+  const { hashes } = fixture.node.chain;
   head = JSON.stringify({ number: '0x9', hash: hashes[9], stateRoot: `0x${'00'.repeat(32)}` });
-  await writeFile(join(folder, 'public-key.pem'), world.keys.publicKey);
+  await writeFile(join(folder, 'public-key.pem'), fixture.keys.publicKey);
   await writeFile(join(folder, 'genesis.json'), '{"config":{"chainId":1}}');
   await vaultNamed('vault');
 });
@@ -75,7 +75,7 @@ describe('restore plan of a chain', () => {
     expect(json()).toMatchObject({
       code: 'PLANNED',
       set: 'consortium/1',
-      head: { number: 9, hash: world.node.chain.hashes[9] },
+      head: { number: 9, hash: fixture.node.chain.hashes[9] },
     });
     const written = JSON.parse(await readFile(join(folder, 'plan.json'), 'utf8'));
     expect(written.files.map(({ start, end }: { start: number; end: number }) => [start, end])).toEqual([
@@ -103,8 +103,8 @@ describe('restore plan of a chain', () => {
     );
     await rm(join(folder, `geth-${version}.json`), { force: true });
     const { hazards } = json()['plan'] as { readonly hazards: readonly string[] };
-    const told = hazards.filter((each) => each.includes('proof of')).join();
-    expect(told).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
+    const reported = hazards.filter((each) => each.includes('proof of')).join();
+    expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
   });
 
   test('is not applied by a geth that has given such chains up', async () => {
@@ -157,7 +157,7 @@ describe('restore plan of a chain', () => {
 });
 
 describe('restore apply of a chain', () => {
-  const blocks = () => Buffer.concat(world.node.chain.blocks as Uint8Array[]);
+  const blocks = () => Buffer.concat(fixture.node.chain.blocks as Uint8Array[]);
 
   test('imports every block in order into a new folder, joined and decompressed, and checks the head', async () => {
     await plan('vault', 'good.json');
@@ -204,7 +204,7 @@ describe('restore apply of a chain', () => {
   });
 
   test('leaves the folder empty when the client refuses blocks, and says what it said', async () => {
-    const refused = Buffer.from(world.node.chain.blocks[5] ?? []).toString('hex');
+    const refused = Buffer.from(fixture.node.chain.blocks[5] ?? []).toString('hex');
     const { exit, json } = await apply('good.json', 'refused', { TOY_REFUSES: refused });
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ImportRefused' } }]);
     expect(JSON.stringify(json())).toContain('invalid block 3: unknown ancestor');
@@ -240,7 +240,7 @@ describe('restore apply of a chain', () => {
     await plan('packed-anew', 'packed-anew.json');
     const file = join(folder, 'packed-anew/chain/consortium/one-block-4-7.rlp.zst');
     const { size } = await stat(file);
-    const packed = zstdCompressSync(Buffer.concat(world.node.chain.blocks.slice(4, 8) as Uint8Array[]));
+    const packed = zstdCompressSync(Buffer.concat(fixture.node.chain.blocks.slice(4, 8) as Uint8Array[]));
     // As long as the other: an empty frame of its own fills the rest. Structure alone does not tell them apart.
     const filler = Buffer.alloc(size - packed.length);
     filler.writeUInt32LE(0x184d2a50, 0);
@@ -253,12 +253,12 @@ describe('restore apply of a chain', () => {
 
   test('goes by the plan when blocks have come since, and refuses it when the chain has left its blocks', async () => {
     await plan('vault', 'before.json');
-    world.node.chain = await extendChain(world.node.chain, 10, buildBranch(2, 1));
-    await world.run('two');
+    fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(2, 1));
+    await fixture.run('two');
     await vaultNamed('vault');
     expect((await apply('before.json', 'longer')).json()).toMatchObject({ code: 'RESTORED', head: { number: 9 } });
-    world.node.chain = await extendChain(world.node.chain, 6, buildBranch(8, 2));
-    await world.run('three');
+    fixture.node.chain = await extendChain(fixture.node.chain, 6, buildBranch(8, 2));
+    await fixture.run('three');
     await vaultNamed('vault');
     const { exit, json } = await apply('before.json', 'left');
     expect([exit, json()]).toMatchObject([5, { error: { name: 'PlanOutdated' } }]);
@@ -295,7 +295,7 @@ describe('restore apply of a chain', () => {
 
 describe('drill of a chain', () => {
   beforeAll(async () => {
-    await writeFile(join(folder, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
+    await writeFile(join(folder, 'signing-key.pem'), fixture.keys.privateKey, { mode: 0o600 });
     await writeFile(
       join(folder, 'ledgerhold.yaml'),
       `network: acme
@@ -316,10 +316,10 @@ nodes:
 
   /** Of the world as it is by now. */
   const headNow = () => {
-    const number = world.node.chain.blocks.length - 1;
+    const number = fixture.node.chain.blocks.length - 1;
     return JSON.stringify({
       number: `0x${number.toString(16)}`,
-      hash: world.node.chain.hashes[number],
+      hash: fixture.node.chain.hashes[number],
       stateRoot: `0x${'00'.repeat(32)}`,
     });
   };
@@ -332,7 +332,7 @@ nodes:
       0,
       { code: 'DRILL_PASSED', set: 'consortium/3', record: 'drills/consortium/00000001.json' },
     ]);
-    const trust = await loadPinnedAndEndorsedKeys(createFolderVault(join(folder, 'vault')), [world.keys.publicKey]);
+    const trust = await loadPinnedAndEndorsedKeys(createFolderVault(join(folder, 'vault')), [fixture.keys.publicKey]);
     const record = await readNewestDrillIfTrusted(createFolderVault(join(folder, 'vault')), 'consortium', trust);
     expect(record?.steps.map(({ name }) => name)).toEqual([
       'prove the history',

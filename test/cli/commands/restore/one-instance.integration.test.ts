@@ -21,8 +21,8 @@ import { readManifest } from '../../../../src/vault/manifests.ts';
 import { verifySetReceiptsOrderAndPositions } from '../../../../src/vault/sets/verify-set.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../../fakes/snapshots/world.ts';
-import { DRILL_SUBNET } from '../../../support/drills/world.ts';
+import { holdStatus } from '../../../fakes/snapshots/state.ts';
+import { DRILL_SUBNET } from '../../../support/drills/fixture.ts';
 import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
 import { SECOND_LOCATION } from '../../../support/restore/lost-region.ts';
 
@@ -90,7 +90,7 @@ describe('a validator with both databases on one server in RDS', () => {
     await using network = await startValidator();
     await network.backUp('validator');
     const { vault, rds, keys, now, folder } = network;
-    const [expiring, newest] = rds.world.snapshots.keys();
+    const [expiring, newest] = rds.state.snapshots.keys();
     const retained = await retainNode(
       { node: (await readFirstSet(network)).value.node },
       {
@@ -105,7 +105,7 @@ describe('a validator with both databases on one server in RDS', () => {
       },
     );
     expect(retained).toMatchObject({ expired: ['validator/1'], snapshots: [expiring], damaged: [] });
-    expect([...rds.world.snapshots.keys()]).toEqual([newest]);
+    expect([...rds.state.snapshots.keys()]).toEqual([newest]);
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
@@ -113,8 +113,8 @@ describe('a validator with both databases on one server in RDS', () => {
     await using network = await startValidator();
     const { vault, rds, now } = network;
     const there = createFakeRds({ now, ...SECOND_LOCATION });
-    there.world.elsewhere.push(rds.world);
-    there.world.course = () => holdStatus('available', 100);
+    there.state.elsewhere.push(rds.state);
+    there.state.course = () => holdStatus('available', 100);
     const key = `arn:aws:kms:${SECOND_LOCATION.region}:${SECOND_LOCATION.account}:alias/second`;
     const copier = createRdsCopier({
       here: rds.client(),
@@ -129,7 +129,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(await copySnapshots(lacking, ports)).toMatchObject({ going: 1, faults: [] });
     expect(await copySnapshots(lacking, ports)).toMatchObject({ copied: 1, faults: [] });
     expect(await listUncopiedSnapshots(vault, second, 100)).toEqual([]);
-    const [copy] = there.world.snapshots.values();
+    const [copy] = there.state.snapshots.values();
     const { snapshots, uncopied } = await findSnapshotsRestorableInLocation(
       second,
       await readFirstSet(network),

@@ -18,11 +18,11 @@ const NAMES = `restore:
 `;
 
 describe('restore plan after the loss of a Region', () => {
-  let world: Awaited<ReturnType<typeof startNetworkWithSecondVault>>;
+  let fixture: Awaited<ReturnType<typeof startNetworkWithSecondVault>>;
 
   beforeAll(async () => {
-    world = await startNetworkWithSecondVault();
-    const { network, copyFiles, copySnapshots } = world;
+    fixture = await startNetworkWithSecondVault();
+    const { network, copyFiles, copySnapshots } = fixture;
     await network.backup('bank', network.clock.now - 5 * HOUR);
     await network.backup('sync', network.clock.now - 4 * HOUR);
     await copyFiles();
@@ -31,24 +31,24 @@ describe('restore plan after the loss of a Region', () => {
     await network.backup('bank', network.clock.now - HOUR);
     await copyFiles();
   });
-  afterAll(() => world[Symbol.asyncDispose]());
+  afterAll(() => fixture[Symbol.asyncDispose]());
 
   const cli = (...args: readonly string[]) =>
-    world.network.cli(['restore', ...args, '--config', 'there.yaml', '--public-key', 'public-key.pem']);
+    fixture.network.cli(['restore', ...args, '--config', 'there.yaml', '--public-key', 'public-key.pem']);
 
   test('lists at once what the config must name, for all nodes, and writes nothing', async () => {
-    await world.lose();
+    await fixture.lose();
     const refused = await cli('plan', '--node', 'bank', '--out', 'refused.json', '--json');
     expect(refused).toMatchObject({ exit: 2 });
     const remedy =
       'restore: { otherRegion: { subnetGroups: { private: NAME }, parameterGroups: { pg15-tuned: NAME }, ' +
       'optionGroups: { none: NAME }, securityGroups: { sg-1: NAME } } }';
     expect(refused.json()).toMatchObject({ error: { name: 'NamesMissing', remedy: expect.stringContaining(remedy) } });
-    await expect(readFile(join(world.network.folder, 'refused.json'))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(readFile(join(fixture.network.folder, 'refused.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('plans the newest set whose copies are complete, and restores these in the other Region', async () => {
-    await world.lose(NAMES);
+    await fixture.lose(NAMES);
     const planned = await cli('plan', '--node', 'bank');
     expect(planned).toMatchObject({ exit: 0 });
     expect(planned.stdout).toContain('bank/2: its snapshots of app, participant were not copied');
@@ -56,14 +56,14 @@ describe('restore plan after the loss of a Region', () => {
     const preview = await cli('apply', 'restore-bank-1.json', '--dry-run');
     expect(preview).toMatchObject({ exit: 0, stdout: expect.stringContaining('will be created') });
 
-    const { folder, clock } = world.network;
+    const { folder, clock } = fixture.network;
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(folder, 'restore-bank-1.json'), 'utf8')));
     const { copies } = await restoreSnapshots(plan, {
       vault: createFolderVault(join(folder, 'second')),
       lookupProtocol: getProtocol,
       fencedBy: 'a test',
       publicKeys: [await readFile(join(folder, 'public-key.pem'), 'utf8')],
-      copies: createSnapshotRestorer(world.there.client()),
+      copies: createSnapshotRestorer(fixture.there.client()),
       readLogWindow: async () => undefined,
       queryPositions: async () => undefined,
       clock: { now: () => new Date(clock.now) },
@@ -74,7 +74,7 @@ describe('restore plan after the loss of a Region', () => {
     expect(stdout).toContain(
       'Backups of the old ones are refused.\nDeploy the changed config. If this Region has no stack',
     );
-    expect(world.there.world.instances.get('db-app-bank-1')?.shape).toMatchObject({
+    expect(fixture.there.state.instances.get('db-app-bank-1')?.shape).toMatchObject({
       DBSubnetGroup: { DBSubnetGroupName: 'private-west' },
       DBParameterGroups: [{ DBParameterGroupName: 'tuned-west' }],
       VpcSecurityGroups: [{ VpcSecurityGroupId: 'sg-west' }],
@@ -83,13 +83,13 @@ describe('restore plan after the loss of a Region', () => {
   });
 
   test('plans all nodes from copies', async () => {
-    await world.lose(NAMES);
+    await fixture.lose(NAMES);
     const { exit, json } = await cli('plan', '--lost', 'sync', 'bank', '--out', 'lost', '--json');
     expect({ exit, json: json() }).toMatchObject({
       exit: 0,
       json: { plan: { restores: [{ set: 'sync/1' }, { set: 'bank/1' }] } },
     });
-    const { components } = JSON.parse(await readFile(join(world.network.folder, 'lost/sync-1.json'), 'utf8'));
+    const { components } = JSON.parse(await readFile(join(fixture.network.folder, 'lost/sync-1.json'), 'utf8'));
     const ids = components.map((each: RestorePlan['components'][number]) => each.target).map(idOf);
     expect(ids).toEqual([expect.stringMatching(/^second-acme-/), expect.stringMatching(/^second-acme-/)]);
   });

@@ -4,7 +4,7 @@ import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type CliFixture, PROGRAM, startCliFixture } from '../../../support/cli/world.ts';
+import { type CliFixture, PROGRAM, startCliFixture } from '../../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
@@ -48,35 +48,35 @@ docker compose down
 const NAMELESS = join(import.meta.dirname, '../../../support/nameless-user.mjs');
 
 describeHere('the plan as it is printed, for a user id without a name', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   let env: Record<string, string>;
   const shell = (script: string) =>
-    promisify(execFile)('sh', ['-euc', script], { cwd: world.folder, env: { ...process.env, ...env } });
-  const program = (name: string, text: string) => writeFile(join(world.folder, name), text, { mode: 0o755 });
+    promisify(execFile)('sh', ['-euc', script], { cwd: fixture.folder, env: { ...process.env, ...env } });
+  const program = (name: string, text: string) => writeFile(join(fixture.folder, name), text, { mode: 0o755 });
 
   beforeAll(async () => {
-    world = await startCliFixture();
-    for (const folder of ['bin', 'containers', "it's splice"]) await mkdir(join(world.folder, folder));
+    fixture = await startCliFixture();
+    for (const folder of ['bin', 'containers', "it's splice"]) await mkdir(join(fixture.folder, folder));
     await program('bin/docker', DOCKER);
     await program('bin/systemctl', `#!/bin/sh\ncase $1 in is-*) ;; *) echo "systemctl $*" >> "$UP.log";; esac\n`);
     await program('bin/ledgerhold', `#!/bin/sh\nexec '${process.execPath}' --import '${NAMELESS}' '${PROGRAM}' "$@"\n`);
     await program("it's splice/start.sh", START);
     await program("it's splice/stop.sh", STOP);
-    const path = `${join(world.folder, 'bin')}${delimiter}${process.env['PATH']}`;
-    env = { ...world.env, UP: join(world.folder, 'containers'), PATH: path };
+    const path = `${join(fixture.folder, 'bin')}${delimiter}${process.env['PATH']}`;
+    env = { ...fixture.env, UP: join(fixture.folder, 'containers'), PATH: path };
     const via = 'via: docker exec -i splice-validator-postgres-splice-1';
     const command = 'docker exec splice-validator-participant-1 printenv CANTON_PARTICIPANT_POSTGRES_DB';
-    const yaml = world.yaml
+    const yaml = fixture.yaml
       .replace('VALIDATOR_DB_URL }', `VALIDATOR_DB_URL }, ${via}`)
       .replace('PARTICIPANT_DB_URL }', `PARTICIPANT_DB_URL }, ${via}, database: { command: ${command} }`);
-    await world.config('ledgerhold.yaml', `${yaml}    deployment: { compose: { dir: "./it's splice" } }\n`);
+    await fixture.config('ledgerhold.yaml', `${yaml}    deployment: { compose: { dir: "./it's splice" } }\n`);
     await shell(`cd "it's splice" && ./start.sh`);
     await shell('ledgerhold backup');
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   const databases = async () => {
-    const client = await connectPostgres(world.network.server.url('postgres'));
+    const client = await connectPostgres(fixture.network.server.url('postgres'));
     const { rows } = await client.query<{ datname: string }>(
       `SELECT datname FROM pg_database WHERE datname ~ '^(validator|participant)' ORDER BY 1`,
     );
@@ -87,12 +87,12 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
   test('brings the node back when its lines are pasted into a shell, one after the other', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out "my plan.json" --identity identity.txt');
     expect(stdout).toContain("PARTICIPANT_DB_NAME=participant MIGRATION_ID='' IMAGE_TAG=0.7.4 docker compose up -d");
-    await world.network.halt();
+    await fixture.network.halt();
     const [, steps = ''] = /\n(First, stop the node:\n.*)\nAnd afterwards:/s.exec(stdout) ?? [];
     const lines = steps.split('\n').filter((line) => line.startsWith('  '));
     await appendFile(`${env['UP']}.log`, '--\n');
-    const said = await shell(lines.join('\n'));
-    expect(said.stdout).toContain('validator-1 is restored from validator-1/1.');
+    const result = await shell(lines.join('\n'));
+    expect(result.stdout).toContain('validator-1 is restored from validator-1/1.');
     const log = await readFile(`${env['UP']}.log`, 'utf8');
     expect(log.split('--\n')[1]?.split('\n')).toEqual([
       'systemctl stop ledgerhold',
@@ -110,7 +110,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
       'validator_before_validator-1-1',
     ]);
     // What it prints at the end works as well, while the node is up again.
-    const [, remove = ''] = /^ {2}(ledgerhold restore remove .*)$/m.exec(said.stdout) ?? [];
+    const [, remove = ''] = /^ {2}(ledgerhold restore remove .*)$/m.exec(result.stdout) ?? [];
     await shell(remove);
     expect(await databases()).toEqual(['participant', 'validator']);
   });

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { startCliFixture } from '../../../support/cli/world.ts';
+import { startCliFixture } from '../../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
@@ -25,18 +25,18 @@ async function query(url: string, text: string): Promise<unknown> {
 
 describeWithPostgres('a restore that the server refuses', () => {
   test('prints commands that bring the other tables back, and that never write into the old database', async () => {
-    const world = await startCliFixture();
+    const fixture = await startCliFixture();
     try {
-      const { participantUrl, server } = world.network;
+      const { participantUrl, server } = fixture.network;
       await query(participantUrl, REFUSED_ROWS);
-      await world.run(['backup']);
-      await world.network.halt();
-      await world.run(['restore', 'plan', '--out', 'plan.json']);
-      const { json } = await world.run(['restore', 'apply', 'plan.json', '--fenced', '--identity', 'identity.txt']);
+      await fixture.run(['backup']);
+      await fixture.network.halt();
+      await fixture.run(['restore', 'plan', '--out', 'plan.json']);
+      const { json } = await fixture.run(['restore', 'apply', 'plan.json', '--fenced', '--identity', 'identity.txt']);
       const { remedy } = json['error'] as { remedy: string };
       const [, extract = '', restore = ''] =
         /`ledgerhold (restore --only participant .*?)`, then `(.*?)`/.exec(remedy) ?? [];
-      expect(await world.run(extract.split(' '))).toMatchObject({ status: 0 });
+      expect(await fixture.run(extract.split(' '))).toMatchObject({ status: 0 });
 
       const login = {
         PGHOST: '127.0.0.1',
@@ -45,7 +45,7 @@ describeWithPostgres('a restore that the server refuses', () => {
         PGPASSWORD: server.password,
       };
       const env = { ...login, PATH: `${server.tools}${delimiter}${process.env['PATH']}` };
-      const paste = () => promisify(execFile)('sh', ['-c', restore], { cwd: world.folder, env });
+      const paste = () => promisify(execFile)('sh', ['-c', restore], { cwd: fixture.folder, env });
       await expect(paste()).rejects.toThrow('already exists');
       await query(
         server.url('postgres'),
@@ -54,7 +54,7 @@ describeWithPostgres('a restore that the server refuses', () => {
       await expect(paste()).rejects.toThrow('errors ignored on restore: 1');
       expect(await query(participantUrl, 'TABLE public.sound')).toEqual([{ id: 7 }]);
     } finally {
-      await world.stop();
+      await fixture.stop();
     }
   });
 });

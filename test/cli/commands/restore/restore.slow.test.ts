@@ -9,7 +9,7 @@ import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 import { appendRestoreEntryForPlan } from '../../../../src/vault/restores.ts';
-import { type CliFixture, readText, startCliFixture } from '../../../support/cli/world.ts';
+import { type CliFixture, readText, startCliFixture } from '../../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
@@ -21,12 +21,12 @@ const describeHere = built
 const STRANGER = ['--vault', 'vault', '--public-key', 'public-key.pem', '--config', 'none.yaml'];
 
 describeHere('restore and drill, as one types them', () => {
-  let world: CliFixture;
-  const cli: CliFixture['run'] = (args) => world.run(args);
+  let fixture: CliFixture;
+  const cli: CliFixture['run'] = (args) => fixture.run(args);
 
   beforeAll(async () => {
     // More than is read of a dump before anything is restored.
-    world = await startCliFixture({ megabytes: 8 });
+    fixture = await startCliFixture({ megabytes: 8 });
     await ask(
       'CREATE TABLE public.names (name text)',
       'CREATE ROLE modest LOGIN CREATEDB',
@@ -35,13 +35,13 @@ describeHere('restore and drill, as one types them', () => {
     );
     expect((await cli(['backup'])).json).toMatchObject({ code: 'SEALED' });
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   test('one artifact comes out as it went in, readable by its owner alone, and over nothing', async () => {
     const only = ['restore', '--only', 'identities', '--to', 'identities.json', '--identity', 'identity.txt'];
     expect(await cli(only)).toMatchObject({ status: 0, json: { code: 'WRITTEN', set: 'validator-1/1' } });
-    expect(JSON.parse(await readText(world, 'identities.json'))).toMatchObject({ id: world.network.who.id });
-    expect((await stat(join(world.folder, 'identities.json'))).mode & 0o777).toBe(0o600);
+    expect(JSON.parse(await readText(fixture, 'identities.json'))).toMatchObject({ id: fixture.network.who.id });
+    expect((await stat(join(fixture.folder, 'identities.json'))).mode & 0o777).toBe(0o600);
     expect(await cli(only)).toMatchObject({ status: 2, json: { code: 'FILE_EXISTS' } });
   });
 
@@ -57,10 +57,10 @@ describeHere('restore and drill, as one types them', () => {
     [['restore', 'apply', 'absent.json'], 2, 'USAGE_ERROR'],
     [['drill'], 2, 'IDENTITY_NEEDED'],
   ])('%j ends with %i', async (args, status, code) => {
-    const said = await cli(args);
-    expect([said.status, said.json.code]).toEqual([status, code]);
-    expect(existsSync(join(world.folder, 'x'))).toBe(false);
-    expect(said.stdout + said.stderr).not.toContain('AGE-SECRET-KEY');
+    const result = await cli(args);
+    expect([result.status, result.json.code]).toEqual([status, code]);
+    expect(existsSync(join(fixture.folder, 'x'))).toBe(false);
+    expect(result.stdout + result.stderr).not.toContain('AGE-SECRET-KEY');
   });
 
   test('a drill is recorded, and verify and status know of it', async () => {
@@ -74,8 +74,8 @@ describeHere('restore and drill, as one types them', () => {
   });
 
   test('a drill that cannot be recorded still says how it ended', async () => {
-    const records = join(world.folder, 'vault/drills');
-    const aside = join(world.folder, 'aside');
+    const records = join(fixture.folder, 'vault/drills');
+    const aside = join(fixture.folder, 'aside');
     await rename(records, aside);
     await writeFile(records, 'no folder');
     const drilled = await cli(['drill', '--identity', 'identity.txt']);
@@ -90,17 +90,17 @@ describeHere('restore and drill, as one types them', () => {
 
   test('a drill starts a program on the restored databases, as the user who owns them', async () => {
     const command = `sh -c 'psql -c "ALTER TABLE names ADD more int" "$DRILL_PARTICIPANT_URL" && test -z "$VALIDATOR_SECRET"'`;
-    const said = await cli(['drill', '--identity', 'identity.txt', '--start', command]);
-    expect(said).toMatchObject({ status: 0, json: { code: 'DRILL_PASSED' } });
-    expect(said.stderr).toContain('must not reach the live network');
-    const { steps } = said.json as unknown as { readonly steps: readonly { name: string; outcome: string }[] };
+    const result = await cli(['drill', '--identity', 'identity.txt', '--start', command]);
+    expect(result).toMatchObject({ status: 0, json: { code: 'DRILL_PASSED' } });
+    expect(result.stderr).toContain('must not reach the live network');
+    const { steps } = result.json as unknown as { readonly steps: readonly { name: string; outcome: string }[] };
     expect(steps.at(-1)).toMatchObject({ name: 'start the node', outcome: 'passed' });
     expect(await cli(['drill', '--stay', '5 minutes'])).toMatchObject({ status: 2, json: { code: 'USAGE_ERROR' } });
   });
 
   test('a plan says why it could not ask the server', async () => {
-    const url = Object.assign(new URL(world.env['PARTICIPANT_DB_URL'] ?? ''), { password: 'wrong' }).href;
-    const planned = await world.run(['restore', 'plan', '--out', 'unasked.json'], { PARTICIPANT_DB_URL: url });
+    const url = Object.assign(new URL(fixture.env['PARTICIPANT_DB_URL'] ?? ''), { password: 'wrong' }).href;
+    const planned = await fixture.run(['restore', 'plan', '--out', 'unasked.json'], { PARTICIPANT_DB_URL: url });
     expect(planned.json['plan']).toMatchObject({
       foreseen: expect.arrayContaining([
         expect.objectContaining({
@@ -139,7 +139,7 @@ describeHere('restore and drill, as one types them', () => {
     expect(await cli([...apply, '--dry-run'])).toMatchObject({ status: 0, json: { code: 'PREVIEWED' } });
     expect(await cli([...apply, '--dry-run', '--fenced'])).toMatchObject({ status: 5, json: { code: 'PREVIEWED' } });
     for (const jobs of ['0', '1.5', 'all']) expect(await cli([...apply, '--jobs', jobs])).toMatchObject({ status: 2 });
-    await world.network.halt();
+    await fixture.network.halt();
     const ahead = await ledgerEnd();
     expect(await cli([...apply, '--dry-run'])).toMatchObject({ status: 0, json: { code: 'PREVIEWED' } });
     expect(await ledgerEnd()).toBe(ahead);
@@ -184,7 +184,7 @@ describeHere('restore and drill, as one types them', () => {
   });
 
   test('a config that wants two people needs the approval of another one for the very plan', async () => {
-    const config = await world.config('two.yaml', `${world.yaml}\nrestore: { people: 2 }\n`);
+    const config = await fixture.config('two.yaml', `${fixture.yaml}\nrestore: { people: 2 }\n`);
     const two = (...args: string[]) => cli(['restore', ...args, '--config', config]);
     expect(await two('plan', '--out', 'agreed.json')).toMatchObject({ status: 0 });
     const apply = ['apply', 'agreed.json', '--identity', 'identity.txt'];
@@ -196,9 +196,9 @@ describeHere('restore and drill, as one types them', () => {
     });
     // The same user does not count twice.
     expect(await two(...apply, '--fenced')).toMatchObject(missing);
-    const plan = RestorePlan.parse(JSON.parse(await readText(world, 'agreed.json')));
-    const vault = createFolderVault(join(world.folder, 'vault'));
-    const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
+    const plan = RestorePlan.parse(JSON.parse(await readText(fixture, 'agreed.json')));
+    const vault = createFolderVault(join(fixture.folder, 'vault'));
+    const signer = await createKeyFileSigner(join(fixture.folder, 'signing-key.pem'));
     const [at, until] = [0, 3_600_000].map((more) => Instant.parse(new Date(Date.now() + more).toISOString()));
     if (at === undefined || until === undefined) throw new Error('no time');
     await appendRestoreEntryForPlan(vault, signer, plan, {
@@ -209,7 +209,7 @@ describeHere('restore and drill, as one types them', () => {
       by: 'somebody else',
     });
     expect(await two(...apply)).toMatchObject({ status: 5, json: { code: 'FENCE_MISSING' } });
-    await writeFile(join(world.folder, 'changed.json'), JSON.stringify({ ...plan, loses: [] }));
+    await writeFile(join(fixture.folder, 'changed.json'), JSON.stringify({ ...plan, loses: [] }));
     expect(await two('apply', 'changed.json', '--fenced')).toMatchObject(missing);
   });
 
@@ -229,7 +229,7 @@ describeHere('restore and drill, as one types them', () => {
   });
 
   test('a restore is not done without an index that only a superuser may create', async () => {
-    const { server } = world.network;
+    const { server } = fixture.network;
     const env = {
       VALIDATOR_DB_URL: server.url('validator', 'modest'),
       PARTICIPANT_DB_URL: server.url('participant', 'modest'),
@@ -239,9 +239,9 @@ describeHere('restore and drill, as one types them', () => {
       'ALTER DATABASE participant OWNER TO modest',
       `ALTER ROLE modest PASSWORD '${server.password}'`,
     );
-    expect(await world.run(['restore', 'plan', '--out', 'modest.json'], env)).toMatchObject({ status: 0 });
+    expect(await fixture.run(['restore', 'plan', '--out', 'modest.json'], env)).toMatchObject({ status: 0 });
     const apply = ['restore', 'apply', 'modest.json', '--identity', 'identity.txt', '--fenced'];
-    const { status, json } = await world.run(apply, env);
+    const { status, json } = await fixture.run(apply, env);
     expect([status, json.code]).toEqual([1, 'RESTORED_INCOMPLETE']);
     const [, participant] = json['databases'] as { leftOut: LeftOut[] }[];
     expect(participant?.leftOut.map(({ what }) => what)).toEqual(['FUNCTION public.low(text)', 'INDEX public.once']);
@@ -249,16 +249,16 @@ describeHere('restore and drill, as one types them', () => {
 
   /** Runs statements in the participant's database, as a superuser. */
   async function ask(...statements: string[]): Promise<void> {
-    const client = await connectPostgres(world.network.participantUrl);
+    const client = await connectPostgres(fixture.network.participantUrl);
     for (const statement of statements) await client.query(statement);
     await client.end();
   }
 
   /** Changes the last byte of an artifact; returns what changes it back. */
   async function damageEndOf(name: string): Promise<() => Promise<void>> {
-    const files = await readdir(join(world.folder, 'vault/sets/validator-1/runs'), { recursive: true });
+    const files = await readdir(join(fixture.folder, 'vault/sets/validator-1/runs'), { recursive: true });
     const file = files.find((each) => basename(each).startsWith(name)) ?? '';
-    const path = join(world.folder, 'vault/sets/validator-1/runs', file);
+    const path = join(fixture.folder, 'vault/sets/validator-1/runs', file);
     const bytes = await readFile(path);
     await chmod(path, 0o600);
     await writeFile(path, Buffer.concat([bytes.subarray(0, -1), Buffer.of((bytes.at(-1) ?? 0) ^ 1)]));
@@ -273,14 +273,14 @@ describeHere('restore and drill, as one types them', () => {
 
   test('a plan that somebody has changed is not carried out', async () => {
     await cli(['restore', 'plan', '--out', 'sound.json']);
-    const plan = await readText(world, 'sound.json');
-    await writeFile(join(world.folder, 'changed.json'), plan.replace('/participant.dump', '/validator-app.dump'));
-    const said = await cli(['restore', 'apply', 'changed.json', '--fenced', '--identity', 'identity.txt']);
-    expect([said.status, said.json.code]).toEqual([5, 'PLAN_OUTDATED']);
+    const plan = await readText(fixture, 'sound.json');
+    await writeFile(join(fixture.folder, 'changed.json'), plan.replace('/participant.dump', '/validator-app.dump'));
+    const result = await cli(['restore', 'apply', 'changed.json', '--fenced', '--identity', 'identity.txt']);
+    expect([result.status, result.json.code]).toEqual([5, 'PLAN_OUTDATED']);
   });
 
   async function ledgerEnd(): Promise<number> {
-    const client = await connectPostgres(world.network.participantUrl);
+    const client = await connectPostgres(fixture.network.participantUrl);
     const { rows } = await client.query<{ end: string }>('SELECT ledger_end AS end FROM participant.lapi_parameters');
     await client.end();
     return Number(rows[0]?.end);

@@ -15,36 +15,36 @@ import {
   type MockLedgerApi,
   startLedgerApi,
 } from '../../../fakes/canton/ledger-api.ts';
-import { type CliFixture, readText, startCliFixture } from '../../../support/cli/world.ts';
+import { type CliFixture, readText, startCliFixture } from '../../../support/cli/fixture.ts';
 
-let world: CliFixture;
+let fixture: CliFixture;
 let participant: MockLedgerApi;
 beforeAll(async () => {
   const who = createDemoParticipant('validator-1');
-  world = await startCliFixture({ who, megabytes: 1 });
+  fixture = await startCliFixture({ who, megabytes: 1 });
   participant = await startLedgerApi({ ...createEmptyParticipant(), id: `${who.identifier}::${who.namespace}` });
-  const open = world.yaml.replace(/^encryption: .*$/m, 'encryption: none');
-  await world.config(
+  const open = fixture.yaml.replace(/^encryption: .*$/m, 'encryption: none');
+  await fixture.config(
     'ledgerhold.yaml',
     `${open}  - { name: users, protocol: canton-users, ledgerApi: '${participant.origin}' }\n`,
   );
 });
 afterAll(async () => {
   await participant[Symbol.asyncDispose]();
-  await world.stop();
+  await fixture.stop();
 });
 
 const backup = async (node: string) =>
-  expect((await world.run(['backup', '--node', node])).json).toMatchObject({ code: 'SEALED' });
+  expect((await fixture.run(['backup', '--node', node])).json).toMatchObject({ code: 'SEALED' });
 
 const planned = async (out: string) =>
-  afterOf(await world.run(['restore', 'plan', '--node', 'validator-1', '--out', out]));
+  afterOf(await fixture.run(['restore', 'plan', '--node', 'validator-1', '--out', out]));
 
 /** What `restore apply` keeps in the vault. */
 async function recordRestored(file: string): Promise<void> {
-  const plan = RestorePlan.parse(JSON.parse(await readText(world, file)));
-  const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
-  await appendRestoreEntryForPlan(createFolderVault(join(world.folder, 'vault')), signer, plan, {
+  const plan = RestorePlan.parse(JSON.parse(await readText(fixture, file)));
+  const signer = await createKeyFileSigner(join(fixture.folder, 'signing-key.pem'));
+  await appendRestoreEntryForPlan(createFolderVault(join(fixture.folder, 'vault')), signer, plan, {
     act: 'restored',
     at: Instant.parse(new Date().toISOString()),
     user: 'olga',
@@ -82,14 +82,14 @@ test('a plan for a participant lists exactly who was added since, also after the
   state.users.delete('bob');
   state.users.get('alice')?.rights.pop();
   await backup('users');
-  const restored = await world.run(['restore', 'users']);
+  const restored = await fixture.run(['restore', 'users']);
   expect(restored.json).toMatchObject({ code: 'USERS_RESTORED', set: 'users/3' });
   expect([...state.users.keys()]).toEqual(['alice', 'bob']);
   expect((await planned('again.json')).filter((line) => line.startsWith('added since: '))).toEqual(added);
 });
 
 test('damaged lists of users do not keep the databases from being restored', async () => {
-  const manifest = (n: number) => join(world.folder, `vault/sets/users/manifests/0000000${n}.json`);
+  const manifest = (n: number) => join(fixture.folder, `vault/sets/users/manifests/0000000${n}.json`);
   await writeFile(manifest(4), '{');
   expect(await planned('damaged.json')).toContainEqual(expect.stringContaining('--set users/3'));
   for (const n of [1, 2, 3]) await writeFile(manifest(n), '{');

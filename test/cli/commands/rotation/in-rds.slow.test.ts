@@ -19,7 +19,7 @@ import {
 } from '../../../fakes/aws/step-functions.ts';
 import { databaseCalls } from '../../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../../fakes/snapshots/world.ts';
+import { holdStatus } from '../../../fakes/snapshots/state.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -98,14 +98,14 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     rds = createFakeRds({
       now,
       calls: {
-        DescribeDBInstances: (params, world) => {
-          for (const { shape } of world.instances.values())
+        DescribeDBInstances: (params, fixture) => {
+          for (const { shape } of fixture.instances.values())
             Object.assign(shape, { Endpoint: { Address: hostname, Port: Number(port) } });
-          return databaseCalls['DescribeDBInstances']?.(params, world) ?? {};
+          return databaseCalls['DescribeDBInstances']?.(params, fixture) ?? {};
         },
       },
     });
-    rds.world.course = () => holdStatus('available', 100);
+    rds.state.course = () => holdStatus('available', 100);
     for (const id of ['app-db', 'ledger-db', 'restored-db']) rds.addInstance(id);
     served = await rds.serve();
     sfn = await startFakeStepFunctions(buildStateMachineArn(DEPLOYMENT, getBackupMachineName('acme')));
@@ -144,7 +144,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
       missing: [{ what: expect.stringContaining(` does not have the key ${THIRD} of participant`) }],
     });
     await inDatabase(`DELETE FROM common_crypto_private_keys WHERE key_id = '${THIRD}'`);
-    rds.world.snapshots.clear();
+    rds.state.snapshots.clear();
     expect(await json('rotation', 'status')).toMatchObject({
       exit: 1,
       missing: [{ what: expect.stringContaining('app') }, { what: expect.stringContaining('is gone') }],

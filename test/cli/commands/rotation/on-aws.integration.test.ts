@@ -5,7 +5,7 @@ import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-a
 test('a node in RDS is backed up there, and the answer says until when the new key must have been there', async () => {
   await using on = await startAwsFixture();
   on.fake.onStart = async (execution) => {
-    const steps = createExecutionSteps(on.world, execution);
+    const steps = createExecutionSteps(on.fixture, execution);
     const claimSlot = await steps.claim(execution.arn);
     await steps.capture(claimSlot.fence);
     execution.succeed({ claimSlot, sealManifest: await steps.seal(claimSlot.fence) });

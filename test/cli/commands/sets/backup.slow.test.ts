@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { EndpointFault } from '../../../../src/cli/demo/network/validator-endpoint.ts';
-import { type CliFixture, startCliFixture, waitForResult } from '../../../support/cli/world.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -15,14 +15,14 @@ const describeHere = built
   : (name: string, tests: () => void) => describe.skip(`${name} (dist is not built)`, tests);
 
 describeHere('backup of a validator at work', () => {
-  let world: CliFixture;
-  const cli: CliFixture['run'] = (args, env) => world.run(args, env);
+  let fixture: CliFixture;
+  const cli: CliFixture['run'] = (args, env) => fixture.run(args, env);
   const setsNow = async () => ((await cli(['sets'])).json['sets'] as { set: string }[]).length;
 
   beforeAll(async () => {
-    world = await startCliFixture();
+    fixture = await startCliFixture();
   });
-  afterAll(() => world.stop());
+  afterAll(() => fixture.stop());
 
   test('seals a proven set, whose slot is then done, and which verify proves', async () => {
     const first = await cli(['backup', '--slot', '2026-11-21T10:00:00+01:00', '--reason', 'pre-upgrade']);
@@ -41,20 +41,20 @@ describeHere('backup of a validator at work', () => {
   });
 
   test('whose Scan is away is sealed with a warning, told on stderr and in the JSON', async () => {
-    const yaml = world.yaml.replace('    identities:', '    scan: http://127.0.0.1:9\n    identities:');
-    const said = await cli(['backup', '--slot', 'scan-away', '--config', await world.config('scan.yaml', yaml)]);
-    expect(said.json).toMatchObject({ ok: true, code: 'SEALED' });
-    const told = expect.stringMatching(/identities\.serial is unavailable: /);
-    expect(said.json['warnings']).toContainEqual(told);
-    expect(said.stderr).toEqual(told);
+    const yaml = fixture.yaml.replace('    identities:', '    scan: http://127.0.0.1:9\n    identities:');
+    const outcome = await cli(['backup', '--slot', 'scan-away', '--config', await fixture.config('scan.yaml', yaml)]);
+    expect(outcome.json).toMatchObject({ ok: true, code: 'SEALED' });
+    const reported = expect.stringMatching(/identities\.serial is unavailable: /);
+    expect(outcome.json['warnings']).toContainEqual(reported);
+    expect(outcome.stderr).toEqual(reported);
   });
 
   /** Starts a run with a limit to its speed; resolves once it has claimed its slot. */
   const claimed = async (slot: string, rateLimit: string) => {
-    const yaml = world.yaml.replace('protocol: splice', `protocol: splice\n    rateLimit: ${rateLimit}`);
-    const run = world.start(['backup', '--config', await world.config(`${slot}.yaml`, yaml), '--slot', slot]);
+    const yaml = fixture.yaml.replace('protocol: splice', `protocol: splice\n    rateLimit: ${rateLimit}`);
+    const run = fixture.start(['backup', '--config', await fixture.config(`${slot}.yaml`, yaml), '--slot', slot]);
     const result = waitForResult(run);
-    const lease = join(world.folder, 'vault/leases/validator-1', slot);
+    const lease = join(fixture.folder, 'vault/leases/validator-1', slot);
     await pollUntilDefined(async () => existsSync(lease) || undefined, `a lease of ${slot}`);
     return { run, result };
   };
@@ -75,21 +75,21 @@ describeHere('backup of a validator at work', () => {
     'an endpoint that answers with %s costs the set its identities, and not the databases: %s',
     async (fault, name) => {
       const before = await setsNow();
-      world.validator.fail(fault);
-      const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => world.validator.fail(undefined));
-      const told = { name, message: expect.any(String), remedy: expect.any(String) };
+      fixture.validator.fail(fault);
+      const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => fixture.validator.fail(undefined));
+      const reported = { name, message: expect.any(String), remedy: expect.any(String) };
       expect(result.json).toMatchObject({
         ok: false,
         code: 'SEALED_WITHOUT_IDENTITIES',
         verdict: 'proven',
-        error: told,
+        error: reported,
       });
       expect(result.status).toBe(4);
       expect(await setsNow()).toBe(before + 1);
       expect((await cli(['verify', '--deep', '--identity', 'identity.txt'])).json).toMatchObject({
         code: 'PROVEN_DEEP',
       });
-      expect(result.stdout + result.stderr).not.toContain(world.secret);
+      expect(result.stdout + result.stderr).not.toContain(fixture.secret);
     },
   );
 
@@ -106,7 +106,7 @@ describeHere('backup of a validator at work', () => {
     ['another part’s database', { PARTICIPANT_DB_URL: '/postgres' }, 'WrongDatabase', 1],
   ])('%s fails the run by name, and shows no password', async (_what, env, name, exit) => {
     const url = env.PARTICIPANT_DB_URL;
-    const meant = url.startsWith('/') ? world.network.participantUrl.replace(/\/participant$/, url) : url;
+    const meant = url.startsWith('/') ? fixture.network.participantUrl.replace(/\/participant$/, url) : url;
     const result = await cli(['backup', '--slot', 'bad-database'], { PARTICIPANT_DB_URL: meant });
     expect(result.json).toMatchObject({ ok: false, error: { name } });
     expect(result.status).toBe(exit);
@@ -114,11 +114,11 @@ describeHere('backup of a validator at work', () => {
   });
 
   test('another participant than the registered one is refused', async () => {
-    const yaml = world.yaml.replace(
+    const yaml = fixture.yaml.replace(
       'protocol: splice',
       `protocol: splice\n    participant: PAR::other::1220${'0'.repeat(64)}`,
     );
-    const result = await cli(['backup', '--config', await world.config('foreign.yaml', yaml)]);
+    const result = await cli(['backup', '--config', await fixture.config('foreign.yaml', yaml)]);
     expect(result.json).toMatchObject({ ok: false, error: { name: expect.stringMatching(/^Foreign/) } });
     expect(result.status).toBe(1);
   });
@@ -131,18 +131,18 @@ describeHere('backup of a validator at work', () => {
     expect(await result).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
     expect(await setsNow()).toBe(before);
     // Kept for the day on which the disk is full.
-    expect(await readdir(join(world.folder, 'vault/.ledgerhold-tmp'))).toEqual(['reserve']);
+    expect(await readdir(join(fixture.folder, 'vault/.ledgerhold-tmp'))).toEqual(['reserve']);
     expect((await cli(['status'])).json).toMatchObject({ nodes: [{ failed: { slot: 'interrupted' } }] });
     const again = await cli(['backup', '--slot', 'interrupted']);
     expect(again.json).toMatchObject({ code: 'SEALED', fence: 2 });
   });
 
   test('a schema that is not known is sealed, and ends with 3', async () => {
-    const client = await connectPostgres(world.network.appUrl);
+    const client = await connectPostgres(fixture.network.appUrl);
     const schema = (
       await client.query("SELECT schemaname FROM pg_tables WHERE tablename = 'store_last_ingested_offsets'")
     ).rows[0].schemaname;
-    await world.network.load.stop();
+    await fixture.network.load.stop();
     const rename = (from: string, to: string) =>
       client.query(`ALTER TABLE "${schema}".store_last_ingested_offsets RENAME COLUMN ${from} TO ${to}`);
     await rename('last_ingested_offset', 'newest_offset');
@@ -155,20 +155,20 @@ describeHere('backup of a validator at work', () => {
   });
 
   test('without encryption it warns each time', async () => {
-    const yaml = world.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
-    const result = await cli(['backup', '--config', await world.config('clear.yaml', yaml)]);
+    const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
+    const result = await cli(['backup', '--config', await fixture.config('clear.yaml', yaml)]);
     expect(result.status).toBe(0);
     expect(result.stderr).toContain('warning: encryption: none');
-    const names = await readdir(join(world.folder, 'clear'), { recursive: true });
+    const names = await readdir(join(fixture.folder, 'clear'), { recursive: true });
     expect(names.filter((name) => name.endsWith('.age'))).toEqual([]);
   });
 
   test('no secret is in what it says or in what it writes in clear', async () => {
     const { stdout, stderr } = await cli(['backup', '--slot', 'sentinel']);
-    const keys = world.network.who.keys.map(({ keyPair }) => Buffer.from(keyPair).toString('base64'));
-    const vault = join(world.folder, 'vault');
+    const keys = fixture.network.who.keys.map(({ keyPair }) => Buffer.from(keyPair).toString('base64'));
+    const vault = join(fixture.folder, 'vault');
     const files = (await readdir(vault, { recursive: true })).filter((name) => /\.(json|pem|sig)$/.test(name));
     const texts = await Promise.all(files.map((name) => readFile(join(vault, name), 'latin1')));
-    for (const secret of [world.secret, ...keys]) expect([stdout, stderr, ...texts].join()).not.toContain(secret);
+    for (const secret of [fixture.secret, ...keys]) expect([stdout, stderr, ...texts].join()).not.toContain(secret);
   });
 });

@@ -25,14 +25,14 @@ const receipts = (notes: Record<string, string>) =>
 
 describe('a capture after a chain', () => {
   test('notes the history that was sealed before it began, not one that was sealed meanwhile', async () => {
-    const world = await createHistoryFixture(6);
-    await world.run('one');
-    const { chain } = world.node;
+    const fixture = await createHistoryFixture(6);
+    await fixture.run('one');
+    const { chain } = fixture.node;
     const goesOn = async () => {
-      world.node.chain = await extendChain(chain, 6, buildBranch(3, 1));
-      await world.run('two');
+      fixture.node.chain = await extendChain(chain, 6, buildBranch(3, 1));
+      await fixture.run('two');
     };
-    const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture(goesOn)).take(order, watch);
+    const { notes } = await withChainHeadNote(CHAIN_NODE, fixture.vault, capture(goesOn)).take(order, watch);
     expect(notes).toMatchObject({ kept: 'yes' });
     expect(parseChainCoverageNotes(notes)).toMatchObject({
       chain: 'consortium',
@@ -40,7 +40,7 @@ describe('a capture after a chain', () => {
       block: 5,
       hash: chain.hashes[5],
     });
-    const later = await withChainHeadNote(CHAIN_NODE, world.vault, capture()).take(order, watch);
+    const later = await withChainHeadNote(CHAIN_NODE, fixture.vault, capture()).take(order, watch);
     expect(parseChainCoverageNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
@@ -55,10 +55,10 @@ describe('a capture after a chain', () => {
 
 describe('which blocks a set of payloads covers', () => {
   async function noted() {
-    const world = await createHistoryFixture(6);
-    await world.run('one');
-    const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture()).take(order, watch);
-    return { vault: world.vault, notes };
+    const fixture = await createHistoryFixture(6);
+    await fixture.run('one');
+    const { notes } = await withChainHeadNote(CHAIN_NODE, fixture.vault, capture()).take(order, watch);
+    return { vault: fixture.vault, notes };
   }
 
   test('is told by verify where the history says the same', async () => {

@@ -25,7 +25,7 @@ const artifact = { key: 'x/db', size: 1, sha256, content: 'toy', encodings: [], 
 const captured: Captured = { startedAt: at, endedAt: at, artifacts: [artifact], versions: {}, notes: {} };
 
 /** Captures with one capture that ends when the test says so. */
-function world() {
+function fixture() {
   const job = Promise.withResolvers<Captured>();
   const events: CaptureEvent['kind'][] = [];
   const taken = { times: 0, signal: undefined as AbortSignal | undefined };
@@ -48,7 +48,7 @@ function world() {
 
 describe('createLocalCaptures', () => {
   test('starts a capture once, however often it is asked to', async () => {
-    const { captures, taken, job } = world();
+    const { captures, taken, job } = fixture();
     const handles = [await captures.start(order), await captures.start(order)];
     expect(new Set(handles).size).toBe(1);
     expect(taken.times).toBe(1);
@@ -57,7 +57,7 @@ describe('createLocalCaptures', () => {
   });
 
   test('a poll waits no longer than it may, and no longer than it must', async () => {
-    const { captures, job } = world();
+    const { captures, job } = fixture();
     const handle = await captures.start(order);
     expect(await captures.poll(handle, 0.01)).toEqual({ ended: false, progress: { bytes: 7 } });
     const poll = captures.poll(handle, 60);
@@ -68,7 +68,7 @@ describe('createLocalCaptures', () => {
   });
 
   test('a failure comes out of poll and finish as it was thrown, and is told once', async () => {
-    const { captures, job, events } = world();
+    const { captures, job, events } = fixture();
     const handle = await captures.start(order);
     const failure = new Error('it broke');
     job.reject(failure);
@@ -78,7 +78,7 @@ describe('createLocalCaptures', () => {
   });
 
   test('stop signals what runs and resolves when it has ended', async () => {
-    const { captures, taken } = world();
+    const { captures, taken } = fixture();
     const handle = await captures.start(order);
     const reason = new Error('given up');
     await captures.stop(reason);
@@ -87,7 +87,7 @@ describe('createLocalCaptures', () => {
   });
 
   test('a handle of another process is refused by name', async () => {
-    const { captures } = world();
+    const { captures } = fixture();
     await expect(captures.poll('node/slot/1/gone', 0)).rejects.toThrow('no capture node/slot/1/gone');
   });
 });

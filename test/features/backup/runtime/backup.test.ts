@@ -18,7 +18,7 @@ const keys = generateKeys();
 const now = () => new Date('2026-11-01T00:00:00Z');
 
 /** The real steps over a vault in memory; `during` is what a capture does before it ends. */
-function world(
+function fixture(
   during: (component: string, watch: CaptureControl) => Promise<void> = async () => {},
   protocol: Protocol = toyProtocol,
 ) {
@@ -59,7 +59,7 @@ const manifests = (vault: MemoryVault) => listManifestSeqs(vault, run.node);
 
 describe('a backup with the real steps', () => {
   test('ends with a sealed set, and a second one at its slot does nothing', async () => {
-    const { vault, log, runtime } = world();
+    const { vault, log, runtime } = fixture();
     const state = await runtime.backup(run, options);
     expect(state.sealManifest).toMatchObject({ set: 'toy-1/1', verdict: 'proven' });
     expect(log.indexOf('< app')).toBeLessThan(log.indexOf('> ledger'));
@@ -71,7 +71,7 @@ describe('a backup with the real steps', () => {
 
   test('has no capture at work when a failure is told, leaves the reason and no set, and frees the slot', async () => {
     const failure = new CaptureFailed('pg_dump died', 'Look.');
-    const { vault, log, runtime } = world(async (component, { signal }) => {
+    const { vault, log, runtime } = fixture(async (component, { signal }) => {
       if (component === 'app') throw failure;
       await sleep(10_000, undefined, { signal });
     }, sideBySide);
@@ -81,7 +81,7 @@ describe('a backup with the real steps', () => {
       value: { state: 'failed', error: { name: 'CaptureFailed', message: 'pg_dump died' } },
     });
     expect(await manifests(vault)).toEqual([]);
-    const next = world();
+    const next = fixture();
     next.vault.objects.clear();
     for (const [key, body] of vault.objects) next.vault.objects.set(key, body);
     expect((await next.runtime.backup(run, { executionId: 'test-2' })).claimSlot).toMatchObject({
@@ -93,7 +93,7 @@ describe('a backup with the real steps', () => {
   test('that is interrupted ends its captures at once, tells why, and rejects with the reason', async () => {
     const stop = new AbortController();
     const reason = new Error('Ctrl-C');
-    const { vault, log, runtime } = world(async (_, { signal }) => {
+    const { vault, log, runtime } = fixture(async (_, { signal }) => {
       setTimeout(() => stop.abort(reason), 20);
       await sleep(10_000, undefined, { signal });
     });

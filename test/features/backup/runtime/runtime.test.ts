@@ -56,7 +56,7 @@ const forEach = (atOnce: number, States: object, more: object = {}) => ({
   ...more,
 });
 const machine = (StartAt: string, States: object) => ({ TimeoutSeconds: 60, StartAt, States });
-const told = {
+const baseOptions = {
   Tell: task('tell', { Parameters: { 'failure.$': '$.failure' }, Next: 'Failed' }),
   Failed: { Type: 'Fail', ErrorPath: '$.failure.Error', CausePath: '$.failure.Cause' },
 };
@@ -78,7 +78,7 @@ describe('a run', () => {
   test('retries an error that is named, and ends with the very error that is not', async () => {
     const calls: string[] = [];
     const error = broken();
-    const definition = machine('A', { A: task('a', { Retry: retry, Catch: catchAll, End: true }), ...told });
+    const definition = machine('A', { A: task('a', { Retry: retry, Catch: catchAll, End: true }), ...baseOptions });
     const fail = () => {
       calls.push('a');
       throw calls.length < 2 ? busy() : error;
@@ -139,7 +139,7 @@ describe('what a step is given and gives', () => {
     const definition = machine('A', {
       A: task('a', { Next: 'B', Catch: catchAll }),
       B: task('b', { End: true }),
-      ...told,
+      ...baseOptions,
     });
     const calls: string[] = [];
     const of = (a: unknown) =>
@@ -177,7 +177,7 @@ describe('a task that takes too long', () => {
     const again = [{ ErrorEquals: ['States.Timeout'], IntervalSeconds: 1, MaxAttempts: 1, BackoffRate: 1 }];
     const definition = machine('A', {
       A: task('a', { TimeoutSeconds: 1, Retry: again, Catch: catchAll, End: true }),
-      ...told,
+      ...baseOptions,
     });
     const slow = async (_: unknown, signal: AbortSignal) => {
       calls += 1;
@@ -238,7 +238,7 @@ describe('a Map', () => {
       log.push(`< ${String(item.value)}`);
     };
     const States = { Work: task('work', { Next: 'More' }), More: task('more', { End: true }) };
-    const definition = machine('M', { M: forEach(2, States, { End: true }), ...told });
+    const definition = machine('M', { M: forEach(2, States, { End: true }), ...baseOptions });
     const run = createLocalWorkflowRuntime({
       definition,
       steps: steps({ work, more: () => log.push('more'), tell: () => log.push('tell') }),
@@ -261,7 +261,10 @@ describe('an abort', () => {
       log.push(`< ${String(item.value)}`);
       throw new Error('aborted');
     };
-    const definition = machine('M', { M: forEach(1, { Work: task('work', { End: true }) }, { End: true }), ...told });
+    const definition = machine('M', {
+      M: forEach(1, { Work: task('work', { End: true }) }, { End: true }),
+      ...baseOptions,
+    });
     const run = createLocalWorkflowRuntime({ definition, steps: steps({ work, tell: () => log.push('tell') }) });
     await expect(run.run({ items: ['a', 'b'] }, { ...options, signal: stop.signal })).rejects.toBe(reason);
     expect(log).toEqual(['> a', '< a', 'tell']);
@@ -277,7 +280,7 @@ describe('an abort', () => {
 
   test('is what a run over its own time ends like', async () => {
     const definition = {
-      ...machine('A', { A: task('a', { Catch: catchAll, End: true }), ...told }),
+      ...machine('A', { A: task('a', { Catch: catchAll, End: true }), ...baseOptions }),
       TimeoutSeconds: 1,
     };
     const log: string[] = [];

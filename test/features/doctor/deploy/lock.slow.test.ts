@@ -34,7 +34,7 @@ describeWithEmulator('ministack', 'Object Lock of a retained vault', (python) =>
     await s3.send(new PutObjectCommand({ Bucket, Key: 'acme/format.json', Body: '{}', ...lock }));
   }
 
-  async function said(bucket: string, objectLock = ''): Promise<string[]> {
+  async function runCheck(bucket: string, objectLock = ''): Promise<string[]> {
     const text = `network: acme
 aws:
   account: '${ACCOUNT}'
@@ -53,14 +53,14 @@ nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, me
     const ObjectLockRetainUntilDate = new Date(Date.now() + 86_400_000);
     await vault('old', { ObjectLockMode: 'COMPLIANCE', ObjectLockRetainUntilDate });
     const weaker = 'warn the records in old are locked in compliance mode, and new ones will be in governance mode';
-    expect(await said('old')).toEqual([weaker]);
+    expect(await runCheck('old')).toEqual([weaker]);
     const compliance = 'objectLock: { mode: compliance }';
-    expect(await said('old', compliance)).toEqual(['ok old locks files as the config says']);
+    expect(await runCheck('old', compliance)).toEqual(['ok old locks files as the config says']);
 
     const Rule = { DefaultRetention: { Mode: 'COMPLIANCE', Days: 30 } } as const;
     const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled', Rule } as const;
     await s3.send(new PutObjectLockConfigurationCommand({ Bucket: 'old', ObjectLockConfiguration }));
-    expect(await said('old', compliance)).toEqual([
+    expect(await runCheck('old', compliance)).toEqual([
       'warn old locks every new file in compliance mode, also those that retention must remove',
     ]);
   });

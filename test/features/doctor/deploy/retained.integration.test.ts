@@ -45,7 +45,7 @@ function bucket() {
 
 const LEFT = { secrets: [] as string[] };
 
-async function said(
+async function runCheck(
   { open }: ReturnType<typeof bucket>,
   given: DeployContext,
   look: () => Promise<typeof LEFT> = async () => LEFT,
@@ -65,7 +65,7 @@ async function said(
 test('a retained vault of this network, with its keys, is well', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
-  expect(await said(s3, context(RETAINED))).toEqual([
+  expect(await runCheck(s3, context(RETAINED))).toEqual([
     'ok memory: belongs to acme ',
     'ok the keys and secrets of the earlier deployment can be used ',
   ]);
@@ -73,16 +73,18 @@ test('a retained vault of this network, with its keys, is well', async () => {
 
 test('the vault of another network, and an empty bucket, are refused', async () => {
   const s3 = bucket();
-  expect((await said(s3, context(RETAINED)))[0]).toMatch(/^fail memory: is empty Correct `aws.retained.bucket`/);
+  expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: is empty Correct `aws.retained.bucket`/);
   await s3.vaultOf('other');
-  expect((await said(s3, context(RETAINED)))[0]).toMatch(/^fail memory: has no vault of acme, but one of other/);
+  expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: has no vault of acme, but one of other/);
 });
 
 test('a vault that goes on in a newer format is refused', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   vault.objects.set('format-2.json', Buffer.from('{}'));
-  expect((await said(s3, context(RETAINED)))[0]).toMatch(/^fail format-2.json says .* newer format.* Deploy with that/);
+  expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(
+    /^fail format-2.json says .* newer format.* Deploy with that/,
+  );
 });
 
 test('members of the vault are held against those of the config', async () => {
@@ -96,7 +98,7 @@ test('members of the vault are held against those of the config', async () => {
   const member = (id: string, account: string) =>
     `{ id: ${id}, account: '${account.repeat(12)}', bucket: ${id}-files, region: eu-central-1 }`;
   const members = `members: [${member('bank-a', '2')}, ${member('bank-b', '9')}]`;
-  expect((await said(s3, context(RETAINED, members))).slice(0, -1)).toEqual([
+  expect((await runCheck(s3, context(RETAINED, members))).slice(0, -1)).toEqual([
     expect.stringMatching(/^fail bank-b has registered a bucket of account 3{12}, and the config says 9{12}/),
     expect.stringMatching(/^warn bank-c of account 4{12} is a member in the vault, but not in the config/),
   ]);
@@ -105,7 +107,7 @@ test('members of the vault are held against those of the config', async () => {
 test('a secret that `aws.retained` lacks would be created again', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
-  const found = await said(s3, context(RETAINED), async () => ({ secrets: [SECRET] }));
+  const found = await runCheck(s3, context(RETAINED), async () => ({ secrets: [SECRET] }));
   expect(found[1]).toMatch(/^fail `aws.retained` lacks arn:\S+, whose .* Run `ledgerhold init --retained` again/);
 });
 
@@ -113,29 +115,29 @@ test('a key that is being deleted is refused with the way back', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const look = () => Promise.reject(new RetainedUnusable('the key K is PendingDeletion', 'Cancel it.'));
-  expect((await said(s3, context(RETAINED), look))[1]).toBe(
+  expect((await runCheck(s3, context(RETAINED), look))[1]).toBe(
     'fail RetainedUnusable: the key K is PendingDeletion Cancel it.',
   );
 });
 
 test('a vault that is left, and that the config does not take up, is named', async () => {
   const s3 = bucket();
-  expect(await said(s3, context('', NAMED))).toEqual([]);
+  expect(await runCheck(s3, context('', NAMED))).toEqual([]);
   await s3.vaultOf('acme');
-  expect(await said(s3, context('', NAMED))).toEqual([
+  expect(await runCheck(s3, context('', NAMED))).toEqual([
     expect.stringMatching(/^fail the vault old of an earlier deployment exists.*`ledgerhold init --retained`/),
   ]);
 });
 
 test('secrets alone can be taken up', async () => {
-  const found = await said(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
+  const found = await runCheck(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
 
 test('a vault that is left is named, too, if only secrets are taken up', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
-  const found = await said(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));
+  const found = await runCheck(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));
   expect(found).toEqual([
     'ok the keys and secrets of the earlier deployment can be used ',
     expect.stringMatching(/^fail the vault old of an earlier deployment exists.*`ledgerhold init --retained`/),
@@ -145,13 +147,13 @@ test('a vault that is left is named, too, if only secrets are taken up', async (
 test('the vault of a network that is deployed is not left', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
-  const found = await said(s3, context('', NAMED), undefined, true);
+  const found = await runCheck(s3, context('', NAMED), undefined, true);
   expect(found).toEqual([expect.stringMatching(/^ok acme is deployed already/)]);
 });
 
 test('what may not be asked is not checked', async () => {
   const denied = () =>
     Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
-  const found = await said({ ...bucket(), open: denied }, context(RETAINED));
+  const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));
   expect(found[0]).toMatch(/^warn not checked: VaultUnavailable: s3:\/\/old refused/);
 });

@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => s3.stop());
 
-async function said(account: string): Promise<string[]> {
+async function runCheck(account: string): Promise<string[]> {
   const second = `secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '${account}' } }`;
   const config = parseConfigForCdkDeploy('ledgerhold.yaml', `network: acme\n${AWS}\n${second}\n${NODE}\n`);
   const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
@@ -34,10 +34,10 @@ test.each([
 ])('an answer of %i', async (status, expected) => {
   s3.plan('HeadBucket', { status, code: '' }, 5);
   s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
-  expect(await said('222222222222')).toEqual([expected]);
+  expect(await runCheck('222222222222')).toEqual([expected]);
 });
 
 test('a bucket of somebody else, and one of the account itself', async () => {
-  expect(await said('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
-  expect(await said('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
+  expect(await runCheck('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
+  expect(await runCheck('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
 });

@@ -9,7 +9,7 @@ const arn = (name: string, { region = 'eu-central-1', account = '1' } = {}) =>
   `arn:aws:secretsmanager:${region}:${account.repeat(12)}:secret:${name}-AbCdEf`;
 
 /** The findings for a database and a validator's RPC whose addresses are these secrets. */
-async function said(database: string, rpc: string, secret: AccountNames['secret']) {
+async function runCheck(database: string, rpc: string, secret: AccountNames['secret']) {
   const text = `network: acme
 aws: { account: '111111111111', region: eu-central-1 }
 nodes:
@@ -30,7 +30,7 @@ nodes:
 
 test('secrets that exist are well, and each is asked for once', async () => {
   const asked: string[] = [];
-  const found = await said(arn('db'), arn('rpc'), async (id) => {
+  const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     asked.push(id);
     return 'exists';
   });
@@ -39,7 +39,7 @@ test('secrets that exist are well, and each is asked for once', async () => {
 });
 
 test('a missing secret, and one that is being deleted, are found with their place in the config', async () => {
-  const found = await said(arn('db'), arn('rpc'), async (id) => (id === arn('db') ? 'none' : 'being deleted'));
+  const found = await runCheck(arn('db'), arn('rpc'), async (id) => (id === arn('db') ? 'none' : 'being deleted'));
   expect(found).toEqual([
     `fail nodes[0].components.participant.postgres.url: there is no secret ${arn('db')}`,
     `fail nodes[1].validators[0].rpc: the secret ${arn('rpc')} is being deleted`,
@@ -47,7 +47,7 @@ test('a missing secret, and one that is being deleted, are found with their plac
 });
 
 test('a secret in another Region or account is refused without a call', async () => {
-  const found = await said(arn('db', { region: 'us-east-1' }), arn('rpc', { account: '2' }), () => {
+  const found = await runCheck(arn('db', { region: 'us-east-1' }), arn('rpc', { account: '2' }), () => {
     throw new Error('asked');
   });
   expect(found).toEqual([
@@ -57,7 +57,7 @@ test('a secret in another Region or account is refused without a call', async ()
 });
 
 test('what may not be asked is not checked', async () => {
-  const found = await said(arn('db'), arn('rpc'), async (id) => {
+  const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     throw new SecretsUnavailable(id, 'AccessDeniedException');
   });
   expect(found).toEqual([expect.stringMatching(/^warn not checked/), expect.stringMatching(/^warn not checked/)]);

@@ -7,13 +7,13 @@ import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { add, LogHere } from './log-here.ts';
+import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST, toyWrites } from './toy-writes.ts';
 
 afterEach(() => void jest.restoreAllMocks());
 
 /** The version of the newest state, and how many rows this table has in it. */
-function rebuilt({ root, folder }: LogHere, table: string): { version: number; rows: number } {
+function rebuilt({ root, folder }: LogFixture, table: string): { version: number; rows: number } {
   const to = join(root, 'rebuilt');
   const version = rebuildDatabase({ folder, files: listNewestSnapshotAndLogs(folder), to });
   using database = new DatabaseSync(to);
@@ -26,7 +26,7 @@ const withStatement = (statement: string, { version, statements }: Write): Write
 });
 
 test.each([0, 1, 2])('foreign keys stay on if the disk fails after %i syncs of a new log', async (syncs) => {
-  using here = new LogHere();
+  using here = new LogFixture();
   // As every new node begins.
   await here.write([
     FIRST,
@@ -50,7 +50,7 @@ test.each([0, 1, 2])('foreign keys stay on if the disk fails after %i syncs of a
 });
 
 test('a snapshot has nothing of the next log, also if an attempt on a full disk has left its file', async () => {
-  using here = new LogHere();
+  using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) await add(log, write);
     writeFileSync(getLogPath(here.folder, 2), '');

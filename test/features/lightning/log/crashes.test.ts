@@ -10,7 +10,7 @@ import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
 import { decodeStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { add, LogHere } from './log-here.ts';
+import { add, LogFixture } from './fixture.ts';
 import { addsChannel } from './toy-writes.ts';
 
 const JOURNAL = 16 * 1024;
@@ -36,7 +36,7 @@ function played(folder: string): [number, string[]][] {
 }
 
 /** Cuts each log somewhere after what was synced in it: the journal still has everything from there on. */
-function lose({ root, folder }: LogHere, part: number): void {
+function lose({ root, folder }: LogFixture, part: number): void {
   rmSync(join(folder, 'acknowledged'), { force: true });
   const files = [0, 1].map((n) => decodeConsecutiveBatches(readFileSync(join(root, `journal-${n}`))).batches);
   const entries = files.flat().flatMap((batch) => batch.entries);
@@ -56,7 +56,7 @@ test('whatever happens, a restore plays each acknowledged write once, and no oth
 });
 
 async function run(steps: readonly string[], part: number): Promise<void> {
-  let here = new LogHere();
+  let here = new LogFixture();
   let journal = Journal.open(here.root, JOURNAL);
   let log = WriteLog.open(here.folder, journal);
   const end = async () => {
@@ -81,7 +81,7 @@ async function run(steps: readonly string[], part: number): Promise<void> {
       await end();
       reopen();
     } else if (each === 'power loss') {
-      const after = new LogHere(`${here.root}-${n}`);
+      const after = new LogFixture(`${here.root}-${n}`);
       cpSync(here.root, after.root, { recursive: true });
       await end();
       here[Symbol.dispose]();

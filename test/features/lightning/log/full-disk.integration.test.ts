@@ -5,7 +5,7 @@ import { expect, test } from '@jest/globals';
 import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { describeWithMount, withSmallDisk } from '../../../support/small-disk.ts';
-import { add, LogHere } from './log-here.ts';
+import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
 
 describeWithMount('a full disk', () => {
@@ -15,7 +15,7 @@ describeWithMount('a full disk', () => {
     await withSmallDisk(disk, '200k', async () => {
       const filler = join(disk, 'filler');
       writeFileSync(filler, Buffer.alloc(60_000));
-      const here = new LogHere(disk);
+      const here = new LogFixture(disk);
       const large = (version: number) => addsChannel(version, 'x'.repeat(3000));
       await here.with(async (log) => {
         await add(log, FIRST);
@@ -43,7 +43,7 @@ describeWithMount('a full disk', () => {
   });
 
   test('is no damage to the log, if a database cannot be rebuilt there', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
     const disk = join(here.root, 'disk');
     await withSmallDisk(disk, '64k', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeConsecutiveBatches, encodeBatch } from '../../../../src/features/lightning/log/batch.ts';
-import { LogHere } from './log-here.ts';
+import { LogFixture } from './fixture.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
 const batch = (epoch: number, number: number, text = `${epoch}/${number}`) => {
@@ -36,7 +36,7 @@ describe('the batches of a journal', () => {
 
 describe('a journal', () => {
   test('brings back everything that the log itself has lost in a power loss', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     // Four batches fill a file: version 5 is in the other one.
     const [, , , , fifth = 0] = await here.write(toyWrites(6));
     rmSync(join(here.folder, 'acknowledged'));
@@ -48,7 +48,7 @@ describe('a journal', () => {
   });
 
   test('after damage, no log is trusted until it begins anew', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     await here.write(toyWrites(4));
     const file = join(here.root, 'journal-1');
     const bytes = readFileSync(file);

@@ -2,14 +2,14 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { startNewLogFromDatabase } from '../../../../src/features/lightning/log/reset.ts';
-import { add, LogHere } from './log-here.ts';
+import { add, LogFixture } from './fixture.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
 const damaged = expect.objectContaining({ name: 'LogDamaged' });
 
 describe('a log', () => {
   test('loses only a write that was cut off, and keeps it when it comes again', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
     rmSync(join(here.folder, 'acknowledged'));
@@ -20,7 +20,7 @@ describe('a log', () => {
   });
 
   test('is named if a write has changed that others follow', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     const [first = 0] = await here.write(toyWrites(3));
     here.loseJournal();
     const file = join(here.folder, '1.log');
@@ -31,7 +31,7 @@ describe('a log', () => {
   });
 
   test('is named if its end is missing that was acknowledged', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
     truncateSync(join(here.folder, '1.log'), second);
@@ -39,7 +39,7 @@ describe('a log', () => {
   });
 
   test('is named if a whole file is missing', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     await here.with(async (log) => {
       for (const write of toyWrites(3)) await add(log, write);
       await log.rotate();
@@ -56,7 +56,7 @@ describe('a log', () => {
   });
 
   test('begins again at version 0 after 2^32 - 1', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     await here.write([]);
     writeFileSync(join(here.folder, '1-4294967294.sqlite'), '');
     await here.write([4294967295, 0, 1].map((version) => addsChannel(version)));
@@ -65,7 +65,7 @@ describe('a log', () => {
   });
 
   test('does not begin anew with an older database, also after a power loss', async () => {
-    using here = new LogHere();
+    using here = new LogFixture();
     await here.write(toyWrites(3));
     rmSync(join(here.folder, 'acknowledged'));
     await here.write([]);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
-import { LogHere } from './log-here.ts';
+import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 
 const describeRecorded = RECORDINGS === undefined ? describe.skip : describe;
@@ -12,7 +12,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
     { name: '200 payments', recordings: ['c-A'], database: 'c-A' },
     { name: 'three kills', recordings: ['d-B'], database: 'd-B' },
   ])('$name: the rebuilt database is the real one, with every rowid', async ({ recordings, database }) => {
-    using here = new LogHere();
+    using here = new LogFixture();
     const to = join(here.root, 'rebuilt.sqlite');
     here.writeUnchecked(recordings.flatMap(recordedWrites));
     expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
-import { LogHere } from './log-here.ts';
+import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
 test('of several writes with one version in the log of an earlier release, the last one counts', async () => {
-  using here = new LogHere();
+  using here = new LogFixture();
   const to = join(here.root, 'rebuilt.sqlite');
   here.writeUnchecked([...toyWrites(2), addsChannel(2, 'instead')]);
   await here.write([addsChannel(3, 'next')]);
@@ -25,7 +25,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
     { name: 'a first start', recordings: ['a'], database: 'a' },
     { name: 'a restart', recordings: ['a', 'b'], database: 'b' },
   ])('$name: the rebuilt database is the real one, with every rowid', async ({ recordings, database }) => {
-    using here = new LogHere();
+    using here = new LogFixture();
     const to = join(here.root, 'rebuilt.sqlite');
     await here.write(recordings.flatMap(recordedWrites));
     expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(

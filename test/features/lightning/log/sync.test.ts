@@ -22,14 +22,14 @@ jest.unstable_mockModule('node:fs', () => ({
     });
   },
 }));
-const { add, LogHere } = await import('./log-here.ts');
+const { add, LogFixture } = await import('./fixture.ts');
 
 beforeEach(() => {
   syncs.length = 0;
 });
 
 test('a write is acknowledged after one sync, never before', async () => {
-  using here = new LogHere();
+  using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) {
       await add(log, write);
@@ -39,7 +39,7 @@ test('a write is acknowledged after one sync, never before', async () => {
 });
 
 test('a write whose sync has failed is not acknowledged, and is written again when it comes again', async () => {
-  using here = new LogHere();
+  using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(2)) await add(log, write);
     failing = 1;

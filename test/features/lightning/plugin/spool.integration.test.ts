@@ -14,16 +14,16 @@ import { dumpDatabaseContents } from '../../../fakes/lightning/contents.ts';
 import { ModelNode } from '../../../fakes/lightning/node.ts';
 import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
 import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
-import { ReplicaHere } from '../replica/replica-here.ts';
+import { ReplicaFixture } from '../replica/fixture.ts';
 
 const MANY = 1e6;
 
 describe('a node that may go on without its replica', () => {
   let home: string;
   let folder: string;
-  let replica: ReplicaHere;
+  let replica: ReplicaFixture;
   /** The one that the settings name. */
-  let current: ReplicaHere;
+  let current: ReplicaFixture;
   let node: ModelNode;
   let worker: Worker;
   let policy: SpoolPolicy | undefined;
@@ -31,7 +31,7 @@ describe('a node that may go on without its replica', () => {
   beforeEach(async () => {
     home = mkdtempSync(join(tmpdir(), 'ledgerhold-spool-'));
     folder = getSpoolFolder(home, 'alice');
-    replica = await ReplicaHere.start();
+    replica = await ReplicaFixture.start();
     current = replica;
     policy = { afterMs: 1, maxBytes: MANY };
     const startWorker = (isCompared: boolean): Worker => {
@@ -168,7 +168,7 @@ describe('a node that may go on without its replica', () => {
     node.kill();
     const file = join(home, 'copy');
     node.database.exec(`VACUUM INTO '${file}'`);
-    await using another = await ReplicaHere.start();
+    await using another = await ReplicaFixture.start();
     const upload = await another.connect();
     await upload.upload(file);
     await upload.close();

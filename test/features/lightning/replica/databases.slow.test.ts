@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
-import { ReplicaHere } from './replica-here.ts';
+import { ReplicaFixture } from './fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-databases-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -23,7 +23,7 @@ async function until(isTrue: () => Promise<boolean>): Promise<void> {
 
 describe('the databases of a replica', () => {
   test('the newest state is rebuilt for a restore, and never over an existing file', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
     await alice.append(addsChannel(4, 'the newest'));
@@ -35,7 +35,7 @@ describe('the databases of a replica', () => {
   });
 
   test('a snapshot replaces old writes while the node goes on, and its newest write can still be repeated', async () => {
-    await using replica = await ReplicaHere.start({ compactAt: 2_000 });
+    await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const alice = await replica.connect();
     const writes = toyWrites(60);
     for (const write of writes) await alice.append(write);
@@ -52,7 +52,7 @@ describe('the databases of a replica', () => {
   });
 
   test('after changes without the plugin, the log begins anew with the node’s database', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
     const file = join(folder, 'own.sqlite3');
@@ -77,7 +77,7 @@ describe('the databases of a replica', () => {
   });
 
   test('a log that leads to no database is found on schedule', async () => {
-    await using replica = await ReplicaHere.start({ verifyEvery: 50 });
+    await using replica = await ReplicaFixture.start({ verifyEvery: 50 });
     const alice = await replica.connect();
     for (const write of toyWrites(2)) await alice.append(write);
     await until(async () => (await alice.status()).verifiedAt !== undefined);

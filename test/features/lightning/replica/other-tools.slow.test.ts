@@ -11,7 +11,7 @@ import { pollUntilDefined } from '../../../support/processes.ts';
 import { RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import type { ChildOptions } from './child.ts';
-import { ReplicaHere } from './replica-here.ts';
+import { ReplicaFixture } from './fixture.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'ledgerhold-other-tools-'));
 afterAll(() => rmSync(scratch, { recursive: true }));
@@ -39,7 +39,7 @@ async function kill(child: ChildProcess): Promise<void> {
 
 describe('where other tools lose a node’s state', () => {
   test('the reference plugin rewinds, and drops a write that a peer may have seen', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const before = await replica.connect();
     for (const write of toyWrites(5)) await before.append(write);
     await before.close();
@@ -77,7 +77,7 @@ describe('where other tools lose a node’s state', () => {
   });
 
   test('the reference plugin lets the node wait for a compaction', async () => {
-    await using replica = await ReplicaHere.start({ compactAt: 20_000 });
+    await using replica = await ReplicaFixture.start({ compactAt: 20_000 });
     const alice = await replica.connect();
     const writes = toyWrites(600);
     let during = 0;
@@ -93,7 +93,7 @@ describe('where other tools lose a node’s state', () => {
   (RECORDINGS === undefined ? test.skip : test)(
     'the reference plugin is out of date after a clean stop (LEDGERHOLD_FIXTURES)',
     async () => {
-      await using replica = await ReplicaHere.start();
+      await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();
       for (const write of recordedWrites('a')) await alice.append(write);
       const database = new DatabaseSync(recordedDatabase('a', join(scratch, 'stopped.sqlite3')));

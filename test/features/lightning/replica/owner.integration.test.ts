@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { ReplicaHere } from './replica-here.ts';
+import { ReplicaFixture } from './fixture.ts';
 
 const FIRST_ID = `02${'aa'.repeat(32)}`;
 const OTHER_ID = `03${'bb'.repeat(32)}`;
@@ -26,7 +26,7 @@ function writeDatabase(folder: string, nodeId: string, version: number): string 
 
 describe('a replica’s copy belongs to one node_id', () => {
   test.each(['a change', 'a snapshot'])('which it learns from %s, and knows after a restart', async (source) => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     if (source === 'a change') await first.append(createFirstWrite(FIRST_ID));
     else await first.upload(writeDatabase(replica.folder, FIRST_ID, 1));
@@ -44,7 +44,7 @@ describe('a replica’s copy belongs to one node_id', () => {
   });
 
   test('and the higher lease of another node does not shut it out', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));
     await first.close();

@@ -4,8 +4,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
 import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
+import { ReplicaFixture } from './fixture.ts';
 import { ReferencePlugin } from './reference-plugin.ts';
-import { ReplicaHere } from './replica-here.ts';
 
 const STORED = 6;
 const REFUSED = 7;
@@ -13,7 +13,7 @@ const CUT_OFF = 0;
 
 async function withReference() {
   const [port = 0] = await reserveFreePorts(1);
-  const replica = await ReplicaHere.start({ reference: new Map([['alice', port]]) });
+  const replica = await ReplicaFixture.start({ reference: new Map([['alice', port]]) });
   return { replica, port, [Symbol.asyncDispose]: () => replica[Symbol.asyncDispose]() };
 }
 

@@ -6,7 +6,7 @@ import { generatePrivateKey } from '../../../../src/features/lightning/identity.
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
-import { ReplicaHere } from './replica-here.ts';
+import { ReplicaFixture } from './fixture.ts';
 
 const write = (version: number, text = 'a; -- \n ü'): Write => ({
   version,
@@ -18,7 +18,7 @@ const write = (version: number, text = 'a; -- \n ü'): Write => ({
 
 describe('a replica', () => {
   test('keeps the writes of each node, also when it starts again', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     const bob = await replica.connect({ node: 'bob' });
     expect(await alice.newest()).toBeUndefined();
@@ -33,7 +33,7 @@ describe('a replica', () => {
   });
 
   test('takes a write again, and refuses older ones and gaps', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     await expect(alice.append(write(5))).rejects.toThrow(/without the plugin: it sends version 5, and nothing/);
     for (const version of [1, 2, 3, 3]) await alice.append(write(version));
@@ -45,14 +45,14 @@ describe('a replica', () => {
   });
 
   test('lets only the key of the node write, and is only believed with its own', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     await expect(replica.connect({ key: generatePrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ node: 'carol' })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ pin: '00' })).rejects.toMatchObject({ name: 'OtherReplica' });
   });
 
   test('refuses a second node with the same name while the first one lives', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await expect(replica.connect()).rejects.toThrow(/another node is connected as alice/);
     await first.append(write(1));
@@ -61,7 +61,7 @@ describe('a replica', () => {
   });
 
   test('refuses the old node for good once a restore has taken the lease over', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const old = await replica.connect();
     await old.append(write(1));
     const restore = await replica.connect({ lease: 0 });
@@ -81,7 +81,7 @@ describe('a replica', () => {
   });
 
   test('does not stop the old node for a restore from a damaged log', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const version of [1, 2]) await alice.append(write(version));
     await replica.stop();

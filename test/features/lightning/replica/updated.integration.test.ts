@@ -6,8 +6,8 @@ const WORKER = pathToFileURL('/nowhere/worker.js');
 jest.unstable_mockModule('../../../../src/features/lightning/log/worker.ts', () => ({ WORKER }));
 
 test('a replica whose program was replaced keeps writes, and says that it must be restarted', async () => {
-  const { ReplicaHere } = await import('./replica-here.ts');
-  await using replica = await ReplicaHere.start();
+  const { ReplicaFixture } = await import('./fixture.ts');
+  await using replica = await ReplicaFixture.start();
   const alice = await replica.connect();
   const [first, second] = toyWrites(2);
   if (first === undefined || second === undefined) throw new TypeError('no writes');

@@ -8,7 +8,7 @@ import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { withLockedDatabase } from '../../../../src/features/lightning/restore/locked-database.ts';
 import { RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
-import { ReplicaHere } from './replica-here.ts';
+import { ReplicaFixture } from './fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-uploads-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -49,7 +49,7 @@ const upload = (alice: Replica, file: string): Promise<number> =>
   withLockedDatabase(folder, file, () => alice.upload(file));
 
 async function withWrites(count = NEWEST): Promise<{ alice: Replica; folder: string } & AsyncDisposable> {
-  const replica = await ReplicaHere.start();
+  const replica = await ReplicaFixture.start();
   const alice = await replica.connect();
   for (const write of writes.slice(0, count)) await alice.append(write);
   return { alice, folder: replica.folder, [Symbol.asyncDispose]: () => replica[Symbol.asyncDispose]() };
@@ -86,7 +86,7 @@ describe('a database that is given to a replica', () => {
   (RECORDINGS === undefined ? test.skip : test)(
     'is refused after the kill of a real lightningd (LEDGERHOLD_FIXTURES)',
     async () => {
-      await using replica = await ReplicaHere.start();
+      await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();
       const killedIn = 393;
       for (const write of recordedWrites('d-B')) {

@@ -30,15 +30,15 @@ describe('what may be restored', () => {
     const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
     fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
-        const said: SourceReport[] = [
+        const reports: SourceReport[] = [
           { place: 'replica', ...replica },
           { place: 'spool', ...spool },
           { place: 'vault', ...vault },
         ];
-        const judged = decideIfNewestStateRestorable(said, lost);
+        const judged = decideIfNewestStateRestorable(reports, lost);
         if (judged.kind !== 'newest') return;
         expect(spool).not.toHaveProperty('away');
-        for (const each of said) {
+        for (const each of reports) {
           if ('away' in each) expect(lost).toContain(each.place);
           else expect(each.newest ?? 0).toBeLessThanOrEqual(judged.version);
         }
@@ -47,24 +47,24 @@ describe('what may be restored', () => {
   });
 
   test('has no gap between the replica and the spool', () => {
-    const said = (first: number): SourceReport[] => [
+    const reports = (first: number): SourceReport[] => [
       { place: 'replica', newest: 7 },
       { place: 'spool', first, newest: 12 },
     ];
-    expect(decideIfNewestStateRestorable(said(8), [])).toEqual({ kind: 'newest', version: 12 });
-    expect(decideIfNewestStateRestorable(said(9), [])).toMatchObject({
+    expect(decideIfNewestStateRestorable(reports(8), [])).toEqual({ kind: 'newest', version: 12 });
+    expect(decideIfNewestStateRestorable(reports(9), [])).toMatchObject({
       kind: 'gone',
       why: expect.stringContaining('rolled back'),
     });
   });
 
   test('is right after the version has begun again at 0', () => {
-    const said = (replica: number, vault: number): SourceReport[] => [
+    const reports = (replica: number, vault: number): SourceReport[] => [
       { place: 'replica', newest: replica },
       { place: 'vault', newest: vault },
     ];
-    expect(decideIfNewestStateRestorable(said(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
-    expect(decideIfNewestStateRestorable(said(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
+    expect(decideIfNewestStateRestorable(reports(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
+    expect(decideIfNewestStateRestorable(reports(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
   });
 });
 

@@ -7,19 +7,19 @@ import { getSpoolFolder, Spool } from '../../../../src/features/lightning/plugin
 import type { RestoreSourceName } from '../../../../src/features/lightning/restore/decide.ts';
 import { takeOverAndRestoreNewestDatabase } from '../../../../src/features/lightning/restore/restore.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
-import { ReplicaHere } from '../replica/replica-here.ts';
+import { ReplicaFixture } from '../replica/fixture.ts';
 
 const STORED = 4;
 
 describe('a restore of a node that could go on without its replica', () => {
   let folder: string;
   let old: string;
-  let replica: ReplicaHere;
+  let replica: ReplicaFixture;
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-spooled-'));
     old = getSpoolFolder(join(folder, 'old'), 'alice');
-    replica = await ReplicaHere.start();
+    replica = await ReplicaFixture.start();
     const plugin = await replica.connect();
     for (const write of toyWrites(STORED)) await plugin.append(write);
     await plugin.allowSpool();

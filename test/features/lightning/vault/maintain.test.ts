@@ -17,7 +17,7 @@ import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '.
 import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { add, LogHere } from '../log/log-here.ts';
+import { add, LogFixture } from '../log/fixture.ts';
 import { toyWrites } from '../log/toy-writes.ts';
 
 const HOUR = 3_600_000;
@@ -48,7 +48,7 @@ class WatchedVault extends MemoryVault {
 /** A log whose every write is an entry of its own, and a clock that a test moves. */
 class Shipped implements Disposable {
   readonly vault = new WatchedVault();
-  readonly here = new LogHere();
+  readonly here = new LogFixture();
   readonly warnings: string[] = [];
   now = new Date('2026-01-01T00:00:00Z');
   newest: Link | undefined;

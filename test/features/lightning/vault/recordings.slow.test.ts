@@ -8,9 +8,9 @@ import { uploadNextEntry } from '../../../../src/features/lightning/vault/ship.t
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { add, LogHere } from '../log/log-here.ts';
+import { add, LogFixture } from '../log/fixture.ts';
 import { committedWrites, contentOf, RECORDINGS, recordedDatabase } from '../log/recordings.ts';
-import { MachinesHere } from './machine-here.ts';
+import { MachinesFixture } from './fixture.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -23,7 +23,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
     const { identity, recipient } = await generateAgeIdentity();
     await generateSigningKeyFile(join(folder, 'key.pem'));
     const signer = await createKeyFileSigner(join(folder, 'key.pem'));
-    using here = new LogHere();
+    using here = new LogFixture();
     const vault = new MemoryVault();
     const node = 'shop';
     const clock = { now: () => new Date() };
@@ -48,7 +48,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
   });
 
   test('a vault that the node waits for leads to the real database on a new machine', async () => {
-    await using machines = await MachinesHere.in(folder, new MemoryVault());
+    await using machines = await MachinesFixture.in(folder, new MemoryVault());
     const old = await machines.start('old');
     for (const write of committedWrites('d-B')) await old.append(write);
     const fresh = await machines.restore('new');

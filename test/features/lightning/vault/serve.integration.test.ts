@@ -14,15 +14,15 @@ import {
 } from '../../../../src/features/lightning/vault/log.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
-import { MachinesHere } from './machine-here.ts';
+import { MachinesFixture } from './fixture.ts';
 
 let folder: string;
 let vault: LossyVault;
-let machines: MachinesHere;
+let machines: MachinesFixture;
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-in-vault-'));
   vault = new LossyVault();
-  machines = await MachinesHere.in(folder, vault);
+  machines = await MachinesFixture.in(folder, vault);
 });
 afterEach(async () => {
   await machines[Symbol.asyncDispose]();

@@ -16,7 +16,7 @@ import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/loc
 import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
-import { ReplicaHere } from '../replica/replica-here.ts';
+import { ReplicaFixture } from '../replica/fixture.ts';
 
 let folder = '';
 let age: { readonly identity: string; readonly recipient: string };
@@ -40,7 +40,7 @@ const writerTo = (vault: MemoryVault): LogWriter => ({
 });
 
 /** Ships until the vault has this version. Continues by what is in the vault, as after a restart. */
-async function shipTo(version: number, replica: ReplicaHere, vault: MemoryVault): Promise<Entry> {
+async function shipTo(version: number, replica: ReplicaFixture, vault: MemoryVault): Promise<Entry> {
   for (;;) {
     const newest = await readNewestEntry({ vault, node: 'alice', signedBy });
     const next = await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), newest);
@@ -64,7 +64,7 @@ async function statesIn(vault: MemoryVault): Promise<unknown[]> {
 
 describe('a vault beside a replica', () => {
   test('gets every change that was acknowledged, and gives the same database back', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     expect(await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();
     const alice = await replica.connect();
@@ -81,7 +81,7 @@ describe('a vault beside a replica', () => {
   });
 
   test('begins again with each snapshot of the replica', async () => {
-    await using replica = await ReplicaHere.start({ compactAt: 2_000 });
+    await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const vault = new MemoryVault();
     const alice = await replica.connect();
     const writes = toyWrites(60);
@@ -95,7 +95,7 @@ describe('a vault beside a replica', () => {
   });
 
   test('has nothing in clear, and notices every byte that changes', async () => {
-    await using replica = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
@@ -114,8 +114,8 @@ describe('a vault beside a replica', () => {
   });
 
   test('takes nothing from a second shipper, or from a replica that was set back', async () => {
-    await using replica = await ReplicaHere.start();
-    await using older = await ReplicaHere.start();
+    await using replica = await ReplicaFixture.start();
+    await using older = await ReplicaFixture.start();
     const vault = new MemoryVault();
     const alice = await replica.connect();
     const bygone = await older.connect();

@@ -87,8 +87,8 @@ describe('what a restore will leave out', () => {
   test('asks nobody to join pg_database_owner, which cannot have members', () => {
     const grant = { owner: 'pg_database_owner', sql: 'GRANT USAGE ON SCHEMA public TO postgres;\n' };
     const roles = ['node', 'postgres', 'pg_database_owner'];
-    const told = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
-    expect(told).toEqual({ leftOut: [], missing: [] });
+    const lines = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
+    expect(lines).toEqual({ leftOut: [], missing: [] });
   });
 
   test('lists SQL that makes an object as it was, after the roles that it names', () => {
@@ -155,16 +155,16 @@ describe('what a plan foresees by a receipt', () => {
   };
 
   test('is what to run before, and what to make afterwards', () => {
-    const told = listManualRestoreSteps(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
-    expect(told.map(({ when, what }) => `${when}: ${what}`)).toEqual([
+    const lines = listManualRestoreSteps(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
+    expect(lines.map(({ when, what }) => `${when}: ${what}`)).toEqual([
       'before: the permission CREATEDB',
       'before: the role auditor',
       "before: the sort order of icu ('en-US')",
       "before: the database's tablespace fast",
       'after: EXTENSION pg_stat_statements',
     ]);
-    expect(told[0]?.make).toBe('ALTER ROLE "node" CREATEDB;');
-    expect(told[3]?.make).toContain('GRANT CREATE ON TABLESPACE "fast" TO "node";');
+    expect(lines[0]?.make).toBe('ALTER ROLE "node" CREATEDB;');
+    expect(lines[3]?.make).toContain('GRANT CREATE ON TABLESPACE "fast" TO "node";');
   });
 
   test('is what a missing role had beside its name, and what no dump holds, whoever restores', () => {
@@ -177,14 +177,14 @@ describe('what a plan foresees by a receipt', () => {
       'ALTER ROLE app SET search_path TO ledger;',
     ];
     const undumped = "CREATE SUBSCRIPTION feed CONNECTION '…' PUBLICATION everything;";
-    const told = listManualRestoreSteps({ roles: roles.join('\n'), undumped }, facts(true), 'app');
-    expect(told.map(({ make }) => make)).toEqual([
+    const lines = listManualRestoreSteps({ roles: roles.join('\n'), undumped }, facts(true), 'app');
+    expect(lines.map(({ make }) => make)).toEqual([
       'CREATE ROLE app LOGIN;',
       'GRANT node TO app;',
       'ALTER ROLE app SET search_path TO ledger;',
       undumped,
     ]);
-    expect(told.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
+    expect(lines.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
   });
 
   test('names every role where the server does not answer, and nothing by an older receipt', () => {

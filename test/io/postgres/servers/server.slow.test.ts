@@ -62,8 +62,8 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
-    const [said] = await once(child.stdout, 'data');
-    const [port, folder] = String(said).split(' ');
+    const [printed] = await once(child.stdout, 'data');
+    const [port, folder] = String(printed).split(' ');
     expect(await listens(Number(port))).toBe(true);
     child.kill('SIGKILL');
     await once(child, 'exit');

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { findHttpUrlProblem, toRpcEndpoint } from '../../../../src/protocols/ethereum/nodes/address.ts';
-import { dumpError } from '../../../support/said.ts';
+import { dumpError } from '../../../support/errors.ts';
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;
 

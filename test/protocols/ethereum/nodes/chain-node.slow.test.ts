@@ -9,7 +9,7 @@ import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import type { CallFault, EthereumNodeOptions } from '../../../fakes/chain/ethereum-node.ts';
 import { type ObservedNode, SECRET_PATH, startObservedNode } from '../../../support/chain/nodes.ts';
 import { buildToyChain, type ToyChain } from '../../../support/chain/writer.ts';
-import { captureRejection, dumpError } from '../../../support/said.ts';
+import { captureRejection, dumpError } from '../../../support/errors.ts';
 
 const COUNT = 300;
 let chain: ToyChain;
@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 
 const LAST = COUNT - 1;
-const world = (options: Partial<EthereumNodeOptions> = {}, settings: Parameters<typeof startObservedNode>[1] = {}) =>
+const fixture = (options: Partial<EthereumNodeOptions> = {}, settings: Parameters<typeof startObservedNode>[1] = {}) =>
   startObservedNode({ blocks: chain.blocks, ...options }, settings);
 
 async function read({ node }: ObservedNode, first = 0, last = LAST): Promise<number> {
@@ -43,7 +43,7 @@ describe('blocks of a node', () => {
     ['besu', 'besu', 'debug_getRawBlock'],
     ['json-only', 'geth', 'eth_getBlockByNumber'],
   ])('of %s come whole and in order', async (dialect, client, method) => {
-    await using watched = await world({ dialect }, { client });
+    await using watched = await fixture({ dialect }, { client });
     expect(await read(watched)).toBe(COUNT);
     expect(new Set(batches(watched).map((batch) => batch.method))).toEqual(new Set([method]));
     expect(watched.warnings).toEqual([]);
@@ -53,13 +53,13 @@ describe('blocks of a node', () => {
     ['a client that calls itself nothing known', 'quorum', 'something/v1', 'besu'],
     ['an old geth, which has the older method alone', 'quorum', 'Geth/v1.10.26-stable/linux-amd64/go1.18', 'geth'],
   ])('come from %s in the way that it knows', async (_, dialect, version, client) => {
-    await using watched = await world({ dialect, version }, { client });
+    await using watched = await fixture({ dialect, version }, { client });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
   });
 
   test('come from another client than the config says too, and somebody is told', async () => {
-    await using watched = await world({ dialect: 'quorum' }, { client: 'besu' });
+    await using watched = await fixture({ dialect: 'quorum' }, { client: 'besu' });
     expect(await read(watched)).toBe(COUNT);
     expect(watched.warnings).toEqual(['node-1 is quorum, but the config says besu']);
   });
@@ -76,7 +76,7 @@ describe('blocks of a node', () => {
     ['words of its own', { error: { code: -32000, message: 'this endpoint is for wallets' } }],
     ['nothing', { error: { code: 0, message: '' } }],
   ])('come through a proxy that answers %s to all but eth_ methods', async (_, refusal) => {
-    await using watched = await world();
+    await using watched = await fixture();
     // Who it is, and both ways to get a block raw.
     watched.fake.plan(refusal, refusal, refusal);
     expect(await read(watched)).toBe(COUNT);
@@ -85,7 +85,7 @@ describe('blocks of a node', () => {
   });
 
   test('come one by one, from the first to the last that was asked for', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     expect(await read(watched, 17, 17)).toBe(1);
     expect(await read(watched, 200, LAST)).toBe(100);
     expect(await read(watched, 5, 4)).toBe(0);
@@ -131,14 +131,14 @@ describe('blocks of a node', () => {
     ['stalls in the middle of an answer', {}, ['stall']],
   ])('come whole from a node that %s', async (_, options, faults) => {
     const hangs = faults.some((fault) => fault === 'silence' || fault === 'stall');
-    await using watched = await world({ ...options, silenceMs: 30_000 }, hangs ? { totalMs: 2_000 } : {});
+    await using watched = await fixture({ ...options, silenceMs: 30_000 }, hangs ? { totalMs: 2_000 } : {});
     await read(watched, 0, 0);
     watched.fake.plan(...faults);
     expect(await read(watched)).toBe(COUNT);
   });
 
   test('are seldom asked for together again where that is always refused', async () => {
-    await using watched = await world({ limits: { items: 1, itemsStatus: 500 } });
+    await using watched = await fixture({ limits: { items: 1, itemsStatus: 500 } });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched).length).toBeLessThan(25);
   });
@@ -160,7 +160,7 @@ describe('blocks of a node', () => {
   }
 
   test('are never more than two requests at once, however slowly they are read', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     const { node, state } = seen(watched);
     let blocks = 0;
     for await (const _ of node.streamBlocks(0, LAST)) if (++blocks % 50 === 0) await sleep(20);
@@ -168,7 +168,7 @@ describe('blocks of a node', () => {
   });
 
   test('that nobody reads on with are not asked for any more, and what is on its way is left', async () => {
-    await using watched = await world({ silenceMs: 5_000 });
+    await using watched = await fixture({ silenceMs: 5_000 });
     const { node, state } = seen(watched);
     watched.fake.onRequest((before) => (before === 3 ? watched.fake.plan('silence') : undefined));
     for await (const _ of node.streamBlocks(0, LAST)) break;
@@ -177,7 +177,7 @@ describe('blocks of a node', () => {
   });
 
   test('end with the caller’s own reason when the caller gives up', async () => {
-    await using watched = await world({ silenceMs: 5_000 });
+    await using watched = await fixture({ silenceMs: 5_000 });
     await read(watched, 0, 0);
     watched.fake.plan('silence', 'silence');
     const abort = new AbortController();
@@ -204,7 +204,7 @@ describe('a node that is not as it should be', () => {
     ['NodeRefused', 'too large', 'error -32003: response too large'],
     ['NodeRefused', { error: { code: -32000, message: 'out of luck' } }, 'error -32000: out of luck'],
   ])('ends with %s where it answers %j for one block', async (name, fault, message) => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.spoil(70, fault);
     const error = await captureRejection(read(watched));
     expect(error).toMatchObject({ name, message: expect.stringContaining(message) });
@@ -212,7 +212,7 @@ describe('a node that is not as it should be', () => {
   });
 
   test('ends with OtherBlock where it gives another block than was asked for, and with no byte of it', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.spoil(70, { bytes: chain.blocks[OTHER] ?? new Uint8Array() });
     let blocks = 0;
     const reading = async () => {
@@ -226,13 +226,13 @@ describe('a node that is not as it should be', () => {
   });
 
   test('ends with AnswerUnreadable where more than the block comes', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.spoil(3, { bytes: Buffer.concat([chain.blocks[3] ?? Buffer.alloc(0), Buffer.alloc(1)]) });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'AnswerUnreadable' });
   });
 
   test('ends with NodeWentBackwards where its head falls below what is read', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.onRequest((before) => (before >= 4 ? watched.fake.setHead(60) : undefined));
     expect(await captureRejection(read(watched))).toMatchObject({
       name: 'NodeWentBackwards',
@@ -241,13 +241,13 @@ describe('a node that is not as it should be', () => {
   });
 
   test('ends with BlockNotRebuilt where its JSON is not what its hash is of', async () => {
-    await using watched = await world({ dialect: 'json-only' });
+    await using watched = await fixture({ dialect: 'json-only' });
     watched.fake.spoil(9, { bytes: chain.blocks[9] ?? new Uint8Array(), hash: `0x${'ab'.repeat(32)}` });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'BlockNotRebuilt' });
   });
 
   test('is not quoted with the key that it echoes', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: `invalid key ${SECRET_PATH.slice(0, 12)}` } });
     const error = await captureRejection(watched.node.fetchHead());
     expect(error).toMatchObject({ name: 'NodeRefused', message: expect.stringContaining('invalid key ***') });
@@ -258,7 +258,7 @@ describe('a node that is not as it should be', () => {
     ['HostUnreachable', 'drop'],
     ['RequestTimedOut', 'silence'],
   ])('ends with %s after three attempts, and pauses between them', async (name, fault) => {
-    await using watched = await world({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
+    await using watched = await fixture({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
     watched.fake.plan(fault, fault, fault);
     const error = await captureRejection(watched.node.fetchHead());
     expect(error).toMatchObject({ name, message: expect.stringContaining('node-1') });
@@ -273,7 +273,7 @@ describe('a node that is not as it should be', () => {
     ['RpcRefused', { status: 403 }],
     ['EncodedBody', 'gzip bomb'],
   ])('ends with %s at once, since nothing of that heals', async (name, fault) => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.plan(fault);
     expect(await captureRejection(watched.node.fetchHead())).toMatchObject({ name });
     expect(watched.pauses).toEqual([]);
@@ -282,14 +282,14 @@ describe('a node that is not as it should be', () => {
 
 describe('what a node says of its chain', () => {
   test('is its head', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     expect(await watched.node.fetchHead()).toBe(LAST);
     watched.fake.setHead(0);
     expect(await watched.node.fetchHead()).toBe(0);
   });
 
   test.each<Dialect>(['geth', 'besu'])('is its last final block, and of %s that there is none', async (dialect) => {
-    await using watched = await world({ dialect });
+    await using watched = await fixture({ dialect });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
     watched.fake.setFinalized(0);
     expect(await watched.node.fetchFinalized()).toBe(0);
@@ -298,12 +298,12 @@ describe('what a node says of its chain', () => {
   });
 
   test('is no final block where it does not know the word', async () => {
-    await using watched = await world({ dialect: 'quorum' });
+    await using watched = await fixture({ dialect: 'quorum' });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
   test('is no final block where -32603 is all that it says to that word alone', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
     expect(await watched.node.fetchFinalized()).toBeUndefined();
@@ -319,13 +319,13 @@ describe('what a node says of its chain', () => {
   });
 
   test('is no final block where the word is called invalid', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
   test('is not that it has no final block when it cannot tell', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     const error = { code: -32603, message: 'internal error' };
     watched.fake.plan({ error }, { error });
     expect(await captureRejection(watched.node.fetchFinalized())).toMatchObject({ name: 'NodeRefused' });
@@ -335,7 +335,7 @@ describe('what a node says of its chain', () => {
   });
 
   test('is the hashes of blocks in the order asked, and none of a block that it has not', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.plan({ answers: 'reversed' });
     expect(await watched.node.fetchHashes([LAST, 0, 5, COUNT])).toEqual([
       chain.hashes[LAST],
@@ -348,7 +348,7 @@ describe('what a node says of its chain', () => {
   });
 
   test('is no hash of another block', async () => {
-    await using watched = await world();
+    await using watched = await fixture();
     watched.fake.spoil(7, { bytes: chain.blocks[8] ?? new Uint8Array() });
     expect(await captureRejection(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });
   });

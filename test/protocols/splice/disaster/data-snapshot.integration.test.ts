@@ -16,9 +16,9 @@ import {
   type SpliceValidator,
   startSpliceValidator,
 } from '../../../fakes/splice-validator.ts';
-import { captureRejection, dumpError } from '../../../support/said.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
+import { captureRejection, dumpError } from '../../../support/errors.ts';
 import { buildIdentitiesDump, buildParticipantId } from '../../../support/sets/identities.ts';
-import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/verb-ports.ts';
 
 const AT = '2026-12-23T19:12:02Z';
 const unsafe = { user: 'administrator', audience: 'https://canton.network.global' };
@@ -97,13 +97,13 @@ describe('a migration dump in an answer', () => {
 });
 
 describe('splice data-snapshot', () => {
-  let world: CommandFixture;
+  let fixture: CommandFixture;
   beforeAll(async () => {
-    world = await createCommandFixture('splice');
+    fixture = await createCommandFixture('splice');
   });
-  beforeEach(() => world.clear());
+  beforeEach(() => fixture.clear());
   afterAll(async () => {
-    await world[Symbol.asyncDispose]();
+    await fixture[Symbol.asyncDispose]();
   });
 
   test('keeps the state encrypted, and puts it where the deployment wants it', async () => {
@@ -114,18 +114,18 @@ describe('splice data-snapshot', () => {
     const node = nodeAt(validator, {
       deployment: { compose: { dir: '/opt/splice', start: './start.sh -s S -p acme -m 3' } },
     });
-    const taken = await verb.run(node, world.ports({ at: AT, force: true }, receivedUpTo('2026-12-23T20:00:00Z')));
+    const taken = await verb.run(node, fixture.ports({ at: AT, force: true }, receivedUpTo('2026-12-23T20:00:00Z')));
     expect(validator.asked.map(String)).toEqual([String(new URLSearchParams({ timestamp: AT, force: 'true' }))]);
     expect(taken).toMatchObject({ code: 'SNAPSHOT_KEPT', data: { confirmed: AT, isForced: true, migrationId: 4 } });
     expect(taken.text.join('\n')).toContain(
       'caught-up: the participant has received events up to 2026-12-23T20:00:00.000Z',
     );
     const secret = answer.data_snapshot.acs_snapshot.slice(0, 40);
-    for (const stored of world.vault.objects.values())
+    for (const stored of fixture.vault.objects.values())
       expect(Buffer.from(stored).toString('latin1')).not.toContain(secret);
 
-    const { data, text } = await placeSnapshot.run(node, world.ports());
-    const file = join(world.folder, 'domain_migration_dump.json');
+    const { data, text } = await placeSnapshot.run(node, fixture.ports());
+    const file = join(fixture.folder, 'domain_migration_dump.json');
     expect(data).toMatchObject({ file, confirmed: AT, place: '/domain-upgrade-dump/domain_migration_dump.json' });
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(answer.data_snapshot);
     expect(await readFileMode(file)).toBe('600');
@@ -141,8 +141,8 @@ describe('splice data-snapshot', () => {
     const node = nodeAt(validator, {
       deployment: { kubernetes: { namespace: 'v', deployments: ['participant', 'validator-app'] } },
     });
-    await verb.run(node, world.ports({ at: AT }));
-    const { text } = await placeSnapshot.run(node, world.ports({ at: AT }));
+    await verb.run(node, fixture.ports({ at: AT }));
+    const { text } = await placeSnapshot.run(node, fixture.ports({ at: AT }));
     const lines = text.join('\n');
     expect(lines).toContain('kubectl -n v exec -i deployment/validator-app -- sh -c');
     expect(lines.match(/id: "4"/g)).toHaveLength(2);
@@ -151,9 +151,9 @@ describe('splice data-snapshot', () => {
 
   test('says when the participant was behind, or that it does not know', async () => {
     await using validator = await startSpliceValidator();
-    const behind = await verb.run(nodeAt(validator), world.ports({ at: AT }, receivedUpTo('2026-12-23T19:00:00Z')));
+    const behind = await verb.run(nodeAt(validator), fixture.ports({ at: AT }, receivedUpTo('2026-12-23T19:00:00Z')));
     expect(behind.data['health']).toMatchObject({ status: 'behind' });
-    expect(world.said[0]).toContain('only up to 2026-12-23T19:00:00.000Z');
+    expect(fixture.messages[0]).toContain('only up to 2026-12-23T19:00:00.000Z');
   });
 
   test.each([
@@ -164,15 +164,15 @@ describe('splice data-snapshot', () => {
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
     });
-    await verb.run(nodeAt(validator), world.ports({ at: AT }));
-    const { text } = await placeSnapshot.run(nodeAt(validator), world.ports());
+    await verb.run(nodeAt(validator), fixture.ports({ at: AT }));
+    const { text } = await placeSnapshot.run(nodeAt(validator), fixture.ports());
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
   test('says at both commands that the state is of another time', async () => {
     await using validator = await startSpliceValidator();
-    const taken = await verb.run(nodeAt(validator), world.ports({ at: '2026-12-23T19:00:00Z' }));
-    const placed = await placeSnapshot.run(nodeAt(validator), world.ports());
+    const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
+    const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
     for (const { text } of [taken, placed]) expect(text.join('\n')).toContain(`${AT}, which is NOT the confirmed time`);
   });
 
@@ -185,7 +185,7 @@ describe('splice data-snapshot', () => {
     '',
   ])('asks nobody for the state of %j', async (at) => {
     await using validator = await startSpliceValidator();
-    expect(await captureRejection(verb.run(nodeAt(validator), world.ports({ at })))).toMatchObject({
+    expect(await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at })))).toMatchObject({
       name: 'TimeRefused',
     });
     expect(validator.asked).toEqual([]);
@@ -193,8 +193,8 @@ describe('splice data-snapshot', () => {
 
   test.each(['signer', 'encryption'] as const)('asks nobody on a machine without %s', async (key) => {
     await using validator = await startSpliceValidator();
-    const records = world.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
-    await expect(verb.run(nodeAt(validator), world.ports({ at: AT }, { records }))).rejects.toThrow(`no ${key}`);
+    const records = fixture.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
+    await expect(verb.run(nodeAt(validator), fixture.ports({ at: AT }, { records }))).rejects.toThrow(`no ${key}`);
     expect(validator.asked).toEqual([]);
   });
 
@@ -204,7 +204,7 @@ describe('splice data-snapshot', () => {
     const patience = { random: () => 0.5, pause: async (seconds: number) => void pauses.push(seconds) };
     const api = { url: validator.url, auth: { unsafe }, origins: [validator.url] };
     const wanted = { at: AT, isForced: false, migrationId: '7' };
-    const ports = world.ports();
+    const ports = fixture.ports();
     const store = (dump: AsyncIterable<Uint8Array>) => ports.records.store('a/b.dump', dump, 'x');
     const fetched = downloadAndStoreSnapshot(api, wanted, { store, check: () => {} }, ports, patience);
     const result = await fetched.then(
@@ -269,10 +269,10 @@ describe('splice data-snapshot', () => {
   ])('%s leaves nothing in the vault', async (_, body, name) => {
     await using validator = await startSpliceValidator({ answer: (response) => void response.end(body) });
     const node = nodeAt(validator, { participant: buildParticipantId('alice') });
-    const error = await captureRejection(verb.run(node, world.ports({ at: AT })));
+    const error = await captureRejection(verb.run(node, fixture.ports({ at: AT })));
     expect(error).toMatchObject({ name, kind: 'violation' });
     expect(dumpError(error)).not.toContain(key);
-    expect([...world.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
+    expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
   test('a connection that breaks leaves nothing either', async () => {
@@ -283,75 +283,75 @@ describe('splice data-snapshot', () => {
         response.write(text.slice(0, 200_000), () => response.destroy());
       },
     });
-    const error = await captureRejection(verb.run(nodeAt(validator), world.ports({ at: AT })));
+    const error = await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at: AT })));
     expect(error).toMatchObject({ name: 'HostUnreachable', kind: 'external' });
-    expect([...world.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
+    expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
   test('a record that somebody has changed is not used', async () => {
     await using validator = await startSpliceValidator();
-    await verb.run(nodeAt(validator), world.ports({ at: AT }));
-    const [name = ''] = [...world.vault.objects.keys()].filter((stored) => stored.endsWith('Z.json'));
-    const changed = Buffer.from(world.vault.objects.get(name) ?? '')
+    await verb.run(nodeAt(validator), fixture.ports({ at: AT }));
+    const [name = ''] = [...fixture.vault.objects.keys()].filter((stored) => stored.endsWith('Z.json'));
+    const changed = Buffer.from(fixture.vault.objects.get(name) ?? '')
       .toString()
       .replace('"migrationId":4', '"migrationId":5');
-    world.vault.objects.set(name, Buffer.from(changed));
-    expect(await captureRejection(placeSnapshot.run(nodeAt(validator), world.ports()))).toMatchObject({
+    fixture.vault.objects.set(name, Buffer.from(changed));
+    expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'RecordUntrusted',
     });
   });
 
-  const stored = (): string[] => [...world.vault.objects.keys()].filter((key) => key.startsWith('ledgers/'));
+  const stored = (): string[] => [...fixture.vault.objects.keys()].filter((key) => key.startsWith('ledgers/'));
 
   test('a state is removed when nobody needs it, and no other', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
-    await verb.run(node, world.ports({ at: AT }));
+    await verb.run(node, fixture.ports({ at: AT }));
     const others = stored();
     const later = { now: () => new Date('2026-12-23T23:11:00.000Z') };
-    await verb.run(node, world.ports({ at: '2026-12-23T18:00:00Z' }, later));
-    const { data } = await removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00.000Z' }));
+    await verb.run(node, fixture.ports({ at: '2026-12-23T18:00:00Z' }, later));
+    const { data } = await removeSnapshot.run(node, fixture.ports({ at: '2026-12-23T18:00:00.000Z' }));
     expect(data).toMatchObject({ removed: ['data-snapshots/validator-1/2026-12-23T231100.000Z'], remains: [] });
     expect(stored()).toEqual(others);
-    const again = await captureRejection(removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00Z' })));
+    const again = await captureRejection(removeSnapshot.run(node, fixture.ports({ at: '2026-12-23T18:00:00Z' })));
     expect(again).toMatchObject({ name: 'NoSnapshot', remedy: expect.stringContaining(AT) });
   });
 
   test('a removal that was interrupted can be repeated', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
-    await verb.run(node, world.ports({ at: AT }));
+    await verb.run(node, fixture.ports({ at: AT }));
     let left = 2;
     const janitor = {
       remove: async (key: string) => {
         left -= 1;
         if (left < 0) throw new Error('the power is gone');
-        return world.vault.remove(key);
+        return fixture.vault.remove(key);
       },
     };
-    const records = world.recordsWith({
-      deletion: async () => ({ places: [{ vault: world.vault, janitor }], remains: [] }),
+    const records = fixture.recordsWith({
+      deletion: async () => ({ places: [{ vault: fixture.vault, janitor }], remains: [] }),
     });
-    await expect(removeSnapshot.run(node, world.ports({ at: AT }, { records }))).rejects.toThrow('power');
+    await expect(removeSnapshot.run(node, fixture.ports({ at: AT }, { records }))).rejects.toThrow('power');
     expect(stored()).toHaveLength(1);
-    await removeSnapshot.run(node, world.ports({ at: AT }));
+    await removeSnapshot.run(node, fixture.ports({ at: AT }));
     expect(stored()).toEqual([]);
   });
 
   test('what an interrupted run left is removed too, but not what may still be under way', async () => {
-    const { records } = world.ports();
+    const { records } = fixture.ports();
     for (const day of ['21', '23']) {
       const name = `data-snapshots/validator-1/2026-12-${day}T230000.000Z.dump`;
       await records.store(name, Readable.from([Buffer.from('state')]), 'x');
     }
     await using validator = await startSpliceValidator();
-    await removeSnapshot.run(nodeAt(validator), world.ports({ at: AT }));
+    await removeSnapshot.run(nodeAt(validator), fixture.ports({ at: AT }));
     expect(stored()).toEqual(['ledgers/splice/data-snapshots/validator-1/2026-12-23T230000.000Z.dump']);
   });
 
   test('says that there is nothing to place', async () => {
     await using validator = await startSpliceValidator();
-    expect(await captureRejection(placeSnapshot.run(nodeAt(validator), world.ports()))).toMatchObject({
+    expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'NoSnapshot',
     });
   });

@@ -11,8 +11,8 @@ import { deriveIdentities } from '../../../../src/protocols/splice/disaster/deri
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import type { IdentitiesDump } from '../../../../src/protocols/splice/identities-schema.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { captureRejection, dumpError } from '../../../support/said.ts';
-import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/verb-ports.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
+import { captureRejection, dumpError } from '../../../support/errors.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const testRecorded = fixtures === undefined ? test.skip : test;
@@ -81,27 +81,27 @@ async function* rowsOf(databases: Readonly<Record<string, Rows>>): AsyncGenerato
 }
 
 describe('splice derive-identities', () => {
-  let world: CommandFixture;
+  let fixture: CommandFixture;
   beforeAll(async () => {
-    world = await createCommandFixture('splice');
+    fixture = await createCommandFixture('splice');
   });
-  beforeEach(() => world.clear());
+  beforeEach(() => fixture.clear());
   afterAll(async () => {
-    await world[Symbol.asyncDispose]();
+    await fixture[Symbol.asyncDispose]();
   });
 
   const ports = (options: DumpCommandPorts['options'], more: Partial<DumpCommandPorts> = {}): DumpCommandPorts => {
     const unused = () => {
       throw new Error('this test has no database');
     };
-    return { ...world.ports(options), readDumpRows: unused, readDatabaseRows: unused, ...more };
+    return { ...fixture.ports(options), readDumpRows: unused, readDatabaseRows: unused, ...more };
   };
   const derive = async (databases: Readonly<Record<string, Rows>>, node = nodeWith()) => {
     await deriveIdentities.run(
       node,
       ports({ from: 'x.dump', to: 'x.json' }, { readDumpRows: () => rowsOf(databases) }),
     );
-    return JSON.parse(await readFile(join(world.folder, 'x.json'), 'utf8')) as IdentitiesDump;
+    return JSON.parse(await readFile(join(fixture.folder, 'x.json'), 'utf8')) as IdentitiesDump;
   };
   const snapshotOf = async (transactions: Rows): Promise<string> =>
     Buffer.from((await derive({ '': participant(transactions) })).authorizedStoreSnapshot, 'base64').toString('latin1');
@@ -112,7 +112,7 @@ describe('splice derive-identities', () => {
       readDumpRows(dump, tables, { environment: process.env });
     const { code, data, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
     expect({ code, keys: data['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
-    const file = join(world.folder, 'identities-participant1.json');
+    const file = join(fixture.folder, 'identities-participant1.json');
     expect(data['file']).toBe(file);
     expect(await readFileMode(file)).toBe('600');
     const { id, keys, authorizedStoreSnapshot } = JSON.parse(await readFile(file, 'utf8')) as IdentitiesDump;
@@ -131,7 +131,7 @@ describe('splice derive-identities', () => {
       const secret = createPrivateKey({ key: pair.subarray(start), format: 'der', type: 'pkcs8' });
       const open = createPublicKey(secret).export({ format: 'der', type: 'spki' });
       expect([pair.includes(open), topology.includes(open)]).toEqual([true, true]);
-      expect(dumpError(data) + text.join() + world.said.join()).not.toContain(pair.toString('base64'));
+      expect(dumpError(data) + text.join() + fixture.messages.join()).not.toContain(pair.toString('base64'));
     }
     // What it has written, `recover` takes.
     const recovered = await recover.run(
@@ -235,7 +235,7 @@ describe('splice derive-identities', () => {
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', kind: 'usage' });
     expect(error.message).toContain(why);
     expect(dumpError(error)).not.toContain('secret key');
-    await expect(readFile(join(world.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(readFile(join(fixture.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('says what to do if the set has a snapshot of RDS', async () => {

@@ -6,10 +6,10 @@ import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { buildDataSnapshot, startSpliceValidator } from '../../../fakes/splice-validator.ts';
-import { type CliFixture, PROGRAM, startCliFixture, waitForResult } from '../../../support/cli/world.ts';
+import { type CliFixture, PROGRAM, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
+import { readFileMode } from '../../../support/command-fixture.ts';
 import { measurePeakMemory } from '../../../support/memory.ts';
 import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
-import { readFileMode } from '../../../support/verb-ports.ts';
 
 const run = promisify(execFile);
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
@@ -20,78 +20,80 @@ const LARGE = 400;
 
 /** The built program, with a vault and databases as after weeks of backups. */
 describe('the day on which a validator is lost', () => {
-  let world: CliFixture;
+  let fixture: CliFixture;
   beforeAll(async () => {
-    world = await startCliFixture();
-    expect((await world.run(['backup'])).status).toBe(0);
+    fixture = await startCliFixture();
+    expect((await fixture.run(['backup'])).status).toBe(0);
   });
   afterAll(async () => {
-    await world.stop();
+    await fixture.stop();
   });
 
   /** The same node with another validator app, which runs without authentication. */
   const withoutSignIn = (url: string): string =>
-    world.yaml
-      .replace(world.validator.url, url)
+    fixture.yaml
+      .replace(fixture.validator.url, url)
       .replace(/auth:\n( {8}.*\n)+/, 'auth: { unsafe: { user: u, audience: https://canton.network.global } }\n');
 
   /** Runs the program where no file can have more than a megabyte. */
   const onFullDisk = (args: readonly string[]) =>
     waitForResult(
       spawn('sh', ['-c', 'ulimit -f 2000 && exec "$0" "$@"', process.execPath, PROGRAM, ...args, '--json'], {
-        cwd: world.folder,
-        env: { ...process.env, ...world.env },
+        cwd: fixture.folder,
+        env: { ...process.env, ...fixture.env },
       }),
     );
 
   test('its identities alone bring it back under an id of its own', async () => {
-    const closed = await world.run(['splice', 'recover']);
+    const closed = await fixture.run(['splice', 'recover']);
     expect(closed).toMatchObject({ status: 2, json: { error: { name: 'IdentityNeeded' } } });
     const runs = ['a.json', 'b.json'].map((to) =>
-      world.run(['splice', 'recover', '--identity', 'identity.txt', '--to', to]),
+      fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', to]),
     );
     const [first, second] = await Promise.all(runs);
     expect([first?.status, second?.status]).toEqual([0, 0]);
     expect(first?.json['participant']).not.toBe(second?.json['participant']);
     expect(first?.json['partyHintSource']).toMatch(/^read from validator-app of /);
-    const planned = await world.run(['restore', 'plan', '--out', 'old.json']);
+    const planned = await fixture.run(['restore', 'plan', '--out', 'old.json']);
     expect(planned.stdout + planned.stderr).toMatch(
       /for which `splice recover` gave out .* do not restore this backup/,
     );
-    const { keys } = JSON.parse(await readFile(join(world.folder, 'a.json'), 'utf8')) as {
+    const { keys } = JSON.parse(await readFile(join(fixture.folder, 'a.json'), 'utf8')) as {
       keys: { keyPair: string }[];
     };
-    expect(await readFileMode(join(world.folder, 'a.json'))).toBe('600');
+    expect(await readFileMode(join(fixture.folder, 'a.json'))).toBe('600');
     expect(keys.length).toBeGreaterThan(2);
     for (const { keyPair } of keys) expect(`${first?.stdout}${first?.stderr}`).not.toContain(keyPair);
   });
 
   test('the public key is enough on a machine without the signing key', async () => {
-    const config = ['--config', await world.config('night.yaml', world.yaml.replace('signing-key', 'lost-key'))];
+    const config = ['--config', await fixture.config('night.yaml', fixture.yaml.replace('signing-key', 'lost-key'))];
     const args = ['splice', 'recover', '--identity', 'identity.txt', '--to', 'night.json', ...config];
-    expect(await world.run(args)).toMatchObject({ status: 2, json: { error: { name: 'KeyFileUnusable' } } });
-    expect((await world.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
+    expect(await fixture.run(args)).toMatchObject({ status: 2, json: { error: { name: 'KeyFileUnusable' } } });
+    expect((await fixture.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
   });
 
   testRecorded('its identities are in the participant’s database too, as a real one shows', async () => {
-    const url = new URL(world.network.participantUrl);
+    const url = new URL(fixture.network.participantUrl);
     await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
     url.pathname = '/recorded';
     const dump = join(fixtures ?? '', 'canton/a-participant.dump');
     await run('pg_restore', ['--no-owner', '--no-privileges', `--dbname=${url.href}`, dump]);
     const env = { PARTICIPANT_DB_URL: url.href };
     const derive = ['splice', 'derive-identities', '--to'];
-    const read = await world.run([...derive, 'running.json', '--from', 'database'], env);
+    const read = await fixture.run([...derive, 'running.json', '--from', 'database'], env);
     expect(read).toMatchObject({ status: 0, json: { code: 'IDENTITIES_WRITTEN', keys: 'plaintext' } });
-    expect((await world.run([...derive, 'dumped.json', '--from', dump])).status).toBe(0);
-    const [running, dumped] = ['running.json', 'dumped.json'].map((name) => readFile(join(world.folder, name), 'utf8'));
+    expect((await fixture.run([...derive, 'dumped.json', '--from', dump])).status).toBe(0);
+    const [running, dumped] = ['running.json', 'dumped.json'].map((name) =>
+      readFile(join(fixture.folder, name), 'utf8'),
+    );
     expect(JSON.parse((await running) ?? '')).toEqual(JSON.parse((await dumped) ?? ''));
-    const recovered = await world.run(['splice', 'recover', '--from', 'running.json', '--party-hint', 'acme-1']);
+    const recovered = await fixture.run(['splice', 'recover', '--from', 'running.json', '--party-hint', 'acme-1']);
     expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
   });
 
   test('a state that is larger than the memory for it goes into the vault', async () => {
-    const { json } = await world.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'd.json']);
+    const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'd.json']);
     const [before = '', after = ''] = JSON.stringify(
       buildDataSnapshot({ participant: { ...buildIdentitiesDump(), id: String(json['from']) }, acsBytes: 0 }),
     ).split('"acs_snapshot":"');
@@ -103,15 +105,15 @@ describe('the day on which a validator is lost', () => {
           yield after;
         }, response),
     });
-    const config = ['--config', await world.config('large.yaml', withoutSignIn(validator.url))];
-    const child = world.start(['splice', 'data-snapshot', '--at', '2026-12-01T00:00:00Z', ...config]);
-    const said = waitForResult(child);
+    const config = ['--config', await fixture.config('large.yaml', withoutSignIn(validator.url))];
+    const child = fixture.start(['splice', 'data-snapshot', '--at', '2026-12-01T00:00:00Z', ...config]);
+    const finished = waitForResult(child);
     expect(await measurePeakMemory(child)).toBeLessThan(LARGE);
-    expect(await said).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
+    expect(await finished).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
   });
 
   test('its state of a past time is kept and placed, and the vault is still proven', async () => {
-    const { json } = await world.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
+    const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
     const at = `${new Date(Date.now() - 3_600_000).toISOString().slice(0, 19)}Z`;
     const answer = buildDataSnapshot({
       at,
@@ -121,32 +123,32 @@ describe('the day on which a validator is lost', () => {
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
     });
-    const config = ['--config', await world.config('old.yaml', withoutSignIn(validator.url))];
-    const taken = await world.run(['splice', 'data-snapshot', '--at', at, ...config]);
+    const config = ['--config', await fixture.config('old.yaml', withoutSignIn(validator.url))];
+    const taken = await fixture.run(['splice', 'data-snapshot', '--at', at, ...config]);
     expect(taken).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT', health: { status: 'caught-up' } } });
     const full = await onFullDisk(['splice', 'place-snapshot', '--identity', 'identity.txt', ...config]);
     expect(full).toMatchObject({ status: 4, json: { error: { name: 'FileNotWritten' } } });
-    const left = join(world.folder, 'domain_migration_dump.json.unfinished-of-a-killed-run');
+    const left = join(fixture.folder, 'domain_migration_dump.json.unfinished-of-a-killed-run');
     await writeFile(left, 'keys');
-    const placed = await world.run(['splice', 'place-snapshot', '--identity', 'identity.txt', ...config]);
+    const placed = await fixture.run(['splice', 'place-snapshot', '--identity', 'identity.txt', ...config]);
     expect(placed).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_WRITTEN', migrationId: 4 } });
-    const file = join(world.folder, 'domain_migration_dump.json');
+    const file = join(fixture.folder, 'domain_migration_dump.json');
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(answer.data_snapshot);
     expect(await readFileMode(file)).toBe('600');
-    expect((await readdir(world.folder)).filter((name) => name.includes('unfinished'))).toEqual([]);
-    const { status, stdout } = await world.run(['verify', '--all']);
+    expect((await readdir(fixture.folder)).filter((name) => name.includes('unfinished'))).toEqual([]);
+    const { status, stdout } = await fixture.run(['verify', '--all']);
     expect({ status, foreign: stdout.includes('OBJECT_FOREIGN') }).toEqual({ status: 0, foreign: false });
 
     const lacking = withoutSignIn(validator.url).replace('PARTICIPANT_DB_URL', 'NOT_SET_URL');
-    const blind = ['--config', await world.config('blind.yaml', lacking)];
-    const { json: unseen } = await world.run(['splice', 'data-snapshot', '--at', at, ...blind]);
+    const blind = ['--config', await fixture.config('blind.yaml', lacking)];
+    const { json: unseen } = await fixture.run(['splice', 'data-snapshot', '--at', at, ...blind]);
     expect(unseen['health']).toEqual({ status: 'unknown', seen: expect.stringContaining('NOT_SET_URL') });
 
-    const removed = await world.run(['splice', 'remove-snapshot', '--at', at, ...config]);
+    const removed = await fixture.run(['splice', 'remove-snapshot', '--at', at, ...config]);
     expect(removed).toMatchObject({
       status: 0,
       json: { removed: [expect.anything(), expect.anything()], remains: [] },
     });
-    expect(await readdir(join(world.folder, 'vault/ledgers/splice/data-snapshots/validator-1'))).toHaveLength(3);
+    expect(await readdir(join(fixture.folder, 'vault/ledgers/splice/data-snapshots/validator-1'))).toHaveLength(3);
   });
 });

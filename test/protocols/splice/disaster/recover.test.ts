@@ -5,9 +5,9 @@ import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { captureRejection, dumpError } from '../../../support/said.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
+import { captureRejection, dumpError } from '../../../support/errors.ts';
 import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../../support/sets/identities.ts';
-import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/verb-ports.ts';
 
 const nodeWith = (more: object = {}): SpliceNode =>
   SpliceNode.parse({
@@ -51,21 +51,21 @@ function holding(dump: object, migrationId?: string, hints = ['alice']): Partial
 }
 
 describe('splice recover', () => {
-  let world: CommandFixture;
+  let fixture: CommandFixture;
   beforeAll(async () => {
-    world = await createCommandFixture('splice');
+    fixture = await createCommandFixture('splice');
   });
-  beforeEach(() => world.clear());
+  beforeEach(() => fixture.clear());
   afterAll(async () => {
-    await world[Symbol.asyncDispose]();
+    await fixture[Symbol.asyncDispose]();
   });
 
   test('writes the identities for their owner alone, and the very command for compose', async () => {
     const dump = buildIdentitiesDump('alice');
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p acme-validator-1 -m 3'));
-    const { code, data, text } = await recover.run(node, world.ports({}, holding(dump, '3', [])));
+    const { code, data, text } = await recover.run(node, fixture.ports({}, holding(dump, '3', [])));
     expect(code).toBe('READY_TO_ONBOARD');
-    const file = join(world.folder, 'identities-acme-validator-1-20261223.json');
+    const file = join(fixture.folder, 'identities-acme-validator-1-20261223.json');
     expect(data).toMatchObject({ file, partyHint: 'acme-validator-1', keys: 'plaintext' });
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(dump);
     expect(await readFileMode(file)).toBe('600');
@@ -81,21 +81,21 @@ describe('splice recover', () => {
   test('adds what the start command lacks, and says what a person must put in', async () => {
     const { text } = await recover.run(
       nodeWith(compose()),
-      world.ports({}, holding(buildIdentitiesDump('alice'), '3')),
+      fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')),
     );
     expect(text.join('\n')).toContain('./start.sh -s SPONSOR_SV_URL -p alice -m 3 -o');
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
   test('leaves a blank for the migration id that start.sh demands, if nothing says it', async () => {
-    const { text } = await recover.run(nodeWith(compose()), world.ports({}, holding(buildIdentitiesDump('alice'))));
+    const { text } = await recover.run(nodeWith(compose()), fixture.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
   test('adds no migration id to a whole command without one, which would name another database', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
-    const { text } = await recover.run(node, world.ports({}, holding(buildIdentitiesDump('alice'), '3')));
+    const { text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
   });
 
@@ -103,10 +103,10 @@ describe('splice recover', () => {
     const deployment = { kubernetes: { namespace: 'validator', deployments: ['validator-app', 'participant'] } };
     const { text } = await recover.run(
       nodeWith({ deployment }),
-      world.ports({}, holding(buildIdentitiesDump('alice'))),
+      fixture.ports({}, holding(buildIdentitiesDump('alice'))),
     );
     const lines = text.join('\n');
-    const file = join(world.folder, 'identities-alice-20261223.json');
+    const file = join(fixture.folder, 'identities-alice-20261223.json');
     expect(lines).toContain(
       `kubectl -n validator create secret generic participant-bootstrap-dump --from-file=content=${file}`,
     );
@@ -120,7 +120,7 @@ describe('splice recover', () => {
     const dump = buildIdentitiesDump('alice');
     const kubernetes = { deployment: { kubernetes: { namespace: 'validator', deployments: ['validator-app'] } } };
     const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
-      recover.run(nodeWith(node), world.ports(options, { ...holding(dump, '3', hints), ...more }));
+      recover.run(nodeWith(node), fixture.ports(options, { ...holding(dump, '3', hints), ...more }));
 
     test('is read from the app’s dump, or else from its database', async () => {
       const { data, text } = await run(kubernetes, ['acme-treasury-7']);
@@ -136,7 +136,7 @@ describe('splice recover', () => {
     ])('is asked for if the app has %j, before an id is taken', async (hints, why) => {
       const error = { name: 'PartyHintUnknown', message: expect.stringContaining(why) };
       expect(await captureRejection(run(kubernetes, hints))).toMatchObject(error);
-      expect([...world.vault.objects.keys()]).toEqual([]);
+      expect([...fixture.vault.objects.keys()]).toEqual([]);
     });
 
     test.each([
@@ -146,7 +146,7 @@ describe('splice recover', () => {
     ])('comes after the config’s %s in the command', async (option, hints, options, warning) => {
       const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
       expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
-      expect(world.said.at(-1)).toContain(warning);
+      expect(fixture.messages.at(-1)).toContain(warning);
     });
   });
 
@@ -154,10 +154,10 @@ describe('splice recover', () => {
     const dump = buildIdentitiesDump('alice');
     const check = (id: unknown) => {
       const set = { facts: { 'participant.identity': id } } as unknown as Manifest;
-      return recover.checkRestore?.(set, world.recordsWith({}));
+      return recover.checkRestore?.(set, fixture.recordsWith({}));
     };
     expect(await check(dump.id)).toEqual([]);
-    const { data } = await recover.run(nodeWith(), world.ports({}, holding(dump)));
+    const { data } = await recover.run(nodeWith(), fixture.ports({}, holding(dump)));
     const warning = expect.stringMatching(/participant alice, .* gave out alice-20261223 .* do not restore/);
     expect(await check(dump.id)).toEqual([warning]);
     expect(await check(dump.id.replace('PAR::', ''))).toEqual([warning]);
@@ -166,7 +166,7 @@ describe('splice recover', () => {
 
   test('never gives the same id twice, not even to twenty people at once', async () => {
     const dump = buildIdentitiesDump('alice');
-    const run = (n: number) => recover.run(nodeWith(), world.ports({ to: `${n}.json` }, holding(dump)));
+    const run = (n: number) => recover.run(nodeWith(), fixture.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
       ({ data }) => data['participant'],
     );
@@ -191,78 +191,78 @@ describe('splice recover', () => {
       },
     ],
   ])('refuses an id that %s', async (_, newId, dump) => {
-    await recover.run(nodeWith(), world.ports({ newId: 'second' }, holding(dump)));
-    const again = recover.run(nodeWith(), world.ports({ newId, to: 'again.json' }, holding(dump)));
+    await recover.run(nodeWith(), fixture.ports({ newId: 'second' }, holding(dump)));
+    const again = recover.run(nodeWith(), fixture.ports({ newId, to: 'again.json' }, holding(dump)));
     expect(await captureRejection(again)).toMatchObject({ name: 'ParticipantIdTaken', kind: 'refused' });
-    await expect(readFile(join(world.folder, 'again.json'))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(readFile(join(fixture.folder, 'again.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('uses up no id if its file exists, and passes over the file of an earlier recovery', async () => {
     const dump = buildIdentitiesDump('alice');
     const newFile = async (name: string) => {
-      if ((await readdir(world.folder)).includes(name)) throw new Error(`${name} exists`);
-      return join(world.folder, name);
+      if ((await readdir(fixture.folder)).includes(name)) throw new Error(`${name} exists`);
+      return join(fixture.folder, name);
     };
     const run = (options = {}) =>
-      recover.run(nodeWith(), world.ports(options, { ...holding(dump), resolveNewFilePath: newFile }));
-    await writeFile(join(world.folder, 'identities-second.json'), '');
+      recover.run(nodeWith(), fixture.ports(options, { ...holding(dump), resolveNewFilePath: newFile }));
+    await writeFile(join(fixture.folder, 'identities-second.json'), '');
     await expect(run({ newId: 'second' })).rejects.toThrow('identities-second.json exists');
-    expect([...world.vault.objects.keys()]).toEqual([]);
+    expect([...fixture.vault.objects.keys()]).toEqual([]);
     await run();
-    expect((await run()).data['file']).toBe(join(world.folder, 'identities-alice-20261223-2.json'));
+    expect((await run()).data['file']).toBe(join(fixture.folder, 'identities-alice-20261223-2.json'));
     expect(await captureRejection(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
   test('keeps the party hint when a recovered validator is lost again', async () => {
     const dump = buildIdentitiesDump('alice');
-    const first = await recover.run(nodeWith(), world.ports({ partyHint: 'acme-1' }, holding(dump)));
+    const first = await recover.run(nodeWith(), fixture.ports({ partyHint: 'acme-1' }, holding(dump)));
     const next = { ...dump, id: first.data['participant'] };
-    const { data } = await recover.run(nodeWith(), world.ports({}, holding(next, undefined, [])));
+    const { data } = await recover.run(nodeWith(), fixture.ports({}, holding(next, undefined, [])));
     expect(data).toMatchObject({ partyHint: 'acme-1', from: next.id });
     expect(data['participant']).not.toBe(next.id);
   });
 
   test('takes identities that somebody has derived, and leaves them where they are', async () => {
     const { version: _, ...dump } = buildIdentitiesDump('alice');
-    await writeFile(join(world.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
+    await writeFile(join(fixture.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
     const { data, text } = await recover.run(
       nodeWith(compose()),
-      world.ports({ from: 'derived.json', partyHint: 'alice' }),
+      fixture.ports({ from: 'derived.json', partyHint: 'alice' }),
     );
-    const file = join(world.folder, 'derived.json');
+    const file = join(fixture.folder, 'derived.json');
     expect(data).toMatchObject({ set: null, file, from: dump.id });
     expect(text.join('\n')).toContain(`-i ${file} -P alice-20261223`);
-    expect(await readdir(world.folder)).toEqual(['derived.json', 'signing-key.pem']);
+    expect(await readdir(fixture.folder)).toEqual(['derived.json', 'signing-key.pem']);
   });
 
   test.each(['utf8', 'utf16le'] as const)('takes no id for a file in %s with a byte order mark', async (encoding) => {
     await writeFile(
-      join(world.folder, 'saved.json'),
+      join(fixture.folder, 'saved.json'),
       `\ufeff${JSON.stringify(buildIdentitiesDump('alice'))}`,
       encoding,
     );
-    const error = await captureRejection(recover.run(nodeWith(), world.ports({ from: 'saved.json' })));
+    const error = await captureRejection(recover.run(nodeWith(), fixture.ports({ from: 'saved.json' })));
     expect(error).toMatchObject({ name: 'IdentitiesUnusable', remedy: expect.stringContaining('dos2unix') });
-    expect([...world.vault.objects.keys()]).toEqual([]);
+    expect([...fixture.vault.objects.keys()]).toEqual([]);
   });
 
   test('says where else identities can come from if no set has any', async () => {
     const facts = { 'identities.absent': 'kept-elsewhere', 'identities.why': 'the safe' };
     const newest = { components: [{ component: 'identities', role: 'identities' }], facts } as unknown as Manifest;
     const error = await captureRejection(
-      recover.run(nodeWith(), world.ports({}, { findNewestSet: async () => newest })),
+      recover.run(nodeWith(), fixture.ports({}, { findNewestSet: async () => newest })),
     );
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
     expect(error.message).toContain('the safe');
   });
 
   test('says the same if there is no set at all', async () => {
-    const error = await captureRejection(recover.run(nodeWith(), world.ports()));
+    const error = await captureRejection(recover.run(nodeWith(), fixture.ports()));
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
   });
 
   test('says that keys in KMS are not in the file', async () => {
-    const { text } = await recover.run(nodeWith(), world.ports({}, holding(buildKmsDump('alice'))));
+    const { text } = await recover.run(nodeWith(), fixture.ports({}, holding(buildKmsDump('alice'))));
     expect(text.join('\n')).toContain('in KMS, which the new participant must use too: key-of-encryption');
   });
 
@@ -271,9 +271,9 @@ describe('splice recover', () => {
     ['a hint with a path', { partyHint: '../x' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['identities without a key', {}, { ...buildIdentitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
   ])('%s: takes no id and writes nothing', async (_, options, dump, name) => {
-    const error = await captureRejection(recover.run(nodeWith(), world.ports(options, holding(dump))));
+    const error = await captureRejection(recover.run(nodeWith(), fixture.ports(options, holding(dump))));
     expect(error).toMatchObject({ name });
     expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);
-    expect([...world.vault.objects.keys()]).toEqual([]);
+    expect([...fixture.vault.objects.keys()]).toEqual([]);
   });
 });

@@ -3,10 +3,10 @@ import type { Facts } from '../../../../src/core/sets/facts.ts';
 import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { rollForward } from '../../../../src/protocols/splice/disaster/roll-forward.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
+import { type CommandFixture, createCommandFixture } from '../../../support/command-fixture.ts';
+import { captureRejection } from '../../../support/errors.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
-import { captureRejection } from '../../../support/said.ts';
 import { buildRows } from '../../../support/sets/canton-facts.ts';
-import { type CommandFixture, createCommandFixture } from '../../../support/verb-ports.ts';
 
 const LOGICAL = `global-domain::1220${'cd'.repeat(32)}`;
 const OLD = `${LOGICAL}::35-1`;
@@ -49,13 +49,13 @@ function receiving(...readings: readonly (readonly [synchronizer: string, ts: nu
 }
 
 describe('splice roll-forward', () => {
-  let world: CommandFixture;
+  let fixture: CommandFixture;
   beforeAll(async () => {
-    world = await createCommandFixture('splice');
+    fixture = await createCommandFixture('splice');
   });
-  beforeEach(() => world.clear());
+  beforeEach(() => fixture.clear());
   afterAll(async () => {
-    await world[Symbol.asyncDispose]();
+    await fixture[Symbol.asyncDispose]();
   });
   const T = Date.parse('2026-12-23T19:12:02Z') * 1000;
   const run = async (
@@ -64,7 +64,7 @@ describe('splice roll-forward', () => {
     options: LedgerCommandPorts['options'] = {},
   ) => {
     await using server = await network(given);
-    return await rollForward.run(nodeIn(server), world.ports({ watch: '0', ...options }, more));
+    return await rollForward.run(nodeIn(server), fixture.ports({ watch: '0', ...options }, more));
   };
 
   test('gives the line for the console when the participant has caught up', async () => {

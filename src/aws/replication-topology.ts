@@ -1,0 +1,40 @@
+import { DescribeDBClustersCommand, DescribeDBInstancesCommand, type RDSClient } from '@aws-sdk/client-rds';
+import type { RdsReplicationInfo } from '../core/replication/rds-replication.ts';
+import { SourceUnusable } from '../core/snapshots/rds.ts';
+import { createRdsClient } from './snapshots/client.ts';
+import { callRdsIgnoringError } from './snapshots/errors.ts';
+import type { RdsSource } from './snapshots/source.ts';
+
+/**
+ * Reads a database's engine, Multi-AZ setting and replicas. Rejects with `SourceUnusable`, `RdsUnavailable` or
+ * `RdsRefused`.
+ */
+export type ReadRdsTopology = (source: RdsSource) => Promise<RdsReplicationInfo>;
+
+export const createTopologyReader =
+  (client: RDSClient): ReadRdsTopology =>
+  async ({ kind, id }) => {
+    const found = await (kind === 'cluster' ? fetchClusterTopology(client, id) : fetchInstanceTopology(client, id));
+    if (found !== undefined) return found;
+    throw new SourceUnusable(`RDS has no ${kind} ${id} in this account and Region`, 'Correct its name in the config.');
+  };
+
+/** The SDK's default chain supplies credentials, and the Region if absent. */
+export const openTopologyReader = (region?: string): ReadRdsTopology => createTopologyReader(createRdsClient(region));
+
+async function fetchInstanceTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
+  const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
+  const found = (await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command)))?.DBInstances?.[0];
+  if (found === undefined) return undefined;
+  const { Engine: engine = '', MultiAZ, ReadReplicaDBInstanceIdentifiers: replicas = [] } = found;
+  return { engine, multiAz: MultiAZ === true, replicas };
+}
+
+async function fetchClusterTopology(client: RDSClient, id: string): Promise<RdsReplicationInfo | undefined> {
+  const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
+  const found = (await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command)))?.DBClusters?.[0];
+  if (found === undefined) return undefined;
+  const { Engine: engine = '', DBClusterMembers = [], ReadReplicaIdentifiers: replicas = [] } = found;
+  // A commit in a Multi-AZ cluster waits for one of its readers.
+  return { engine, multiAz: DBClusterMembers.some(({ IsClusterWriter }) => IsClusterWriter === false), replicas };
+}

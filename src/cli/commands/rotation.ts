@@ -1,0 +1,61 @@
+import type { Command } from 'commander';
+import { type BeginRotationRequest, backUpAndCheckNewKey, parseFingerprint } from '../../features/keys/begin.ts';
+import type { RotationCheck } from '../../features/keys/check-rotation.ts';
+import {
+  RotationBeginJson,
+  RotationStatusJson,
+  toRotationBeginJson,
+  toRotationStatusJson,
+} from '../../features/keys/json.ts';
+import { type RotationStatusRequest, recheckNewestRotationSet } from '../../features/keys/status.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
+import { loadContext } from '../context.ts';
+import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';
+import { formatNoRotationBackupWarning, formatRotationCheck } from '../render/rotation.ts';
+import { runBackupCommand } from './sets/backup.ts';
+
+type BeginFlags = Pick<BeginRotationRequest, 'key' | 'node'>;
+
+export function define(command: Command, act: HandlerFactory): void {
+  command
+    .command('begin')
+    .description('back up a node with its new key, and say whether the old key may be revoked')
+    .requiredOption('--key <fingerprint>', 'the new key, as `keys.secret.list()` prints it in Canton’s console')
+    .option('--node <name>', 'the node to back up; default: the one that has the key')
+    .action(act<BeginFlags>(runBeginKeyRotation));
+  command
+    .command('status')
+    .description('check whether the old key may still be revoked; that ends when the node gets another key')
+    .option('--node <name>', 'the node to check, if the config has several')
+    .action(act<RotationStatusRequest>(runKeyRotationStatus));
+}
+
+async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<CommandResult> {
+  const key = parseFingerprint(flags.key);
+  const result = await backUpAndCheckNewKey(await loadContext(cli), {
+    ...flags,
+    key,
+    runBackup: async (request) => {
+      for (const line of (await runBackupCommand(cli, request)).text) cli.note(line);
+    },
+  });
+  return {
+    ...toSafeToRevokeExitAndCode(result.check),
+    data: toRotationBeginJson(result),
+    schema: RotationBeginJson,
+    text: formatRotationCheck(result.check, result.key),
+  };
+}
+
+async function runKeyRotationStatus(cli: CliContext, flags: RotationStatusRequest): Promise<CommandResult> {
+  const result = await recheckNewestRotationSet(await loadContext(cli), flags);
+  const json = { data: toRotationStatusJson(result), schema: RotationStatusJson };
+  if (result.check === undefined)
+    return { exit: 1, code: 'NO_ROTATION', ...json, text: formatNoRotationBackupWarning(result.node) };
+  return { ...toSafeToRevokeExitAndCode(result.check), ...json, text: formatRotationCheck(result.check) };
+}
+
+const toSafeToRevokeExitAndCode = ({ blockers }: RotationCheck): Pick<CommandResult, 'exit' | 'code'> => ({
+  exit: pickWorstExitCode(blockers.map(({ kind }) => KIND_EXIT_CODES[kind])),
+  code: blockers.length === 0 ? 'SAFE_TO_REVOKE' : 'NOT_SAFE_TO_REVOKE',
+});

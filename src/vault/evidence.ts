@@ -1,0 +1,118 @@
+import { isDeepStrictEqual } from 'node:util';
+import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
+import { defineError } from '../core/errors.ts';
+import { addResults } from '../core/evidence/add-results.ts';
+import { omitFutureResults } from '../core/evidence/queries.ts';
+import { type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '../core/evidence/record.ts';
+import { MAX_SEQ, toInstant } from '../core/names.ts';
+import type { Clock, Signer } from '../core/ports.ts';
+import type { Vault } from '../core/vault.ts';
+import { memoize } from '../io/async/memoize.ts';
+import { mapConcurrent } from './concurrency.ts';
+import { putSigned } from './documents.ts';
+import { readVaultFormat } from './format.ts';
+import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
+import { isSignedByTrustedKey, readIfIntact } from './summaries.ts';
+import { listKeyFingerprints, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
+
+export interface EvidenceReader {
+  readonly vault: Vault;
+  /** Undefined: any. */
+  readonly network: string | undefined;
+  readonly trust: Trust;
+}
+
+export interface EvidenceWriter extends EvidenceReader {
+  readonly network: string;
+  readonly signer: Signer;
+  readonly clock: Clock;
+  /** The command or task, such as `verify` or `read-back`. */
+  readonly by: string;
+}
+
+export interface StoredEvidence extends Evidence {
+  /** The key of the newest record, if it is damaged or not signed by a trusted key. It may have told of damage. */
+  readonly unreadable?: string;
+}
+
+/** After this many unusable records, a reader goes on without one. */
+const MAX_RECORDS_TRIED = 8;
+
+/** What is known about a node's backups at `now`. Takes three requests, however many records there are. */
+export async function readEvidence(reader: EvidenceReader, node: string, now: Date): Promise<StoredEvidence> {
+  const { evidence, unreadable } = await readNewestRecord(reader, node);
+  return { ...omitFutureResults(evidence, now), ...(unreadable !== undefined && { unreadable }) };
+}
+
+/** Like `readEvidence`, for a reader that has only public keys. Without any, the vault's own still show damage. */
+export async function readEvidenceWithKeys(vault: Vault, publicKeys: readonly string[], node: string, now: Date) {
+  const keys = publicKeys.length > 0 ? publicKeys : await listKeyFingerprints(vault);
+  return readEvidence({ vault, network: undefined, trust: await loadPinnedAndEndorsedKeys(vault, keys) }, node, now);
+}
+
+/** Signs and stores what was learned about a node's backups. Resolves to the key, or to undefined if nothing is new. */
+export async function recordResults(
+  writer: EvidenceWriter,
+  node: string,
+  results: readonly Result[],
+): Promise<string | undefined> {
+  const { vault, network, signer, clock, by } = writer;
+  if (results.length === 0) return undefined;
+  const fingerprint = await signer.fingerprint();
+  const trust = new Map([...writer.trust, [fingerprint, await signer.publicKeyPem()]]);
+  // If another writer takes the number first, its results are read and included.
+  for (;;) {
+    const { newest, evidence: before } = await readNewestRecord({ ...writer, trust }, node);
+    const at = toInstant(clock.now());
+    const evidence = addResults(before, results, at);
+    if (isDeepStrictEqual(evidence, addResults(before, [], at))) return undefined;
+    assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, network);
+    if (newest === MAX_SEQ) throw new EvidenceBlocked(getEvidenceKey(node, newest));
+    if (newest === 0 || !writer.trust.has(fingerprint)) await storeSignerPublicKey(vault, signer);
+    const n = newest + 1;
+    const record = { format: 'ledgerhold/evidence/1', network, node, n, at, by, evidence, signer: fingerprint };
+    const key = getEvidenceKey(node, n);
+    if ((await putSigned(vault, signer, key, EvidenceRecord.parse(record))).won) return key;
+  }
+}
+
+export const EvidenceBlocked = defineError('EvidenceBlocked', 'violation', (key: string) => [
+  `${key} has the highest possible number, so no record can follow it`,
+  'Delete this object: this software did not write it.',
+]);
+
+async function readNewestRecord({ vault, network, trust }: EvidenceReader, node: string) {
+  const tried: number[] = [];
+  let evidence: Evidence | undefined;
+  for await (const { key } of vault.list(getEvidencePrefix(node))) {
+    const n = parseEvidenceNumber(node, key);
+    if (n === undefined) continue;
+    tried.push(n);
+    const record = await readIfIntact(vault, key, EvidenceRecord);
+    const isInPlace =
+      record?.value.n === n && record.value.node === node && record.value.network === (network ?? record.value.network);
+    if (isInPlace && (await isSignedByTrustedKey(vault, trust, record))) evidence = record.value.evidence;
+    if (evidence !== undefined || tried.length === MAX_RECORDS_TRIED) break;
+  }
+  const [newest = 0] = tried;
+  const known = await omitDamageOfExpiredBackups(vault, node, evidence ?? NO_EVIDENCE);
+  if (tried.length === (evidence === undefined ? 0 : 1)) return { newest, evidence: known, unreadable: undefined };
+  // The lost record may have ended any good result, so everything must be read, opened and tested again.
+  const keys = known.keys.filter(({ opened }) => !opened);
+  const restores = known.restores.filter(({ failure }) => failure !== undefined);
+  return {
+    newest,
+    evidence: { ...known, read: NO_EVIDENCE.read, keys, restores },
+    unreadable: getEvidenceKey(node, newest),
+  };
+}
+
+/** A damaged chunk stays on record while it exists, because other backups may share it. */
+async function omitDamageOfExpiredBackups(vault: Vault, node: string, evidence: Evidence): Promise<Evidence> {
+  const exists = memoize(async (key: string) => (await vault.stat(key)) !== undefined);
+  const isOver = await mapConcurrent(evidence.damage, async ({ vault: role, seq, file }) => {
+    if (role !== 'first' || seq === undefined || !(await exists(getTombstoneKey(node, seq)))) return false;
+    return !file.includes('/pieces/') || !(await exists(file));
+  });
+  return { ...evidence, damage: evidence.damage.filter((_, index) => !isOver[index]) };
+}

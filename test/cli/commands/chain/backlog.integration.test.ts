@@ -1,0 +1,132 @@
+import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { systemRetryTiming } from '../../../../src/protocols/retry.ts';
+import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../../../support/chain/writer.ts';
+import '../../../support/no-pauses.ts';
+
+/** Raft, blocks 0 to 17. */
+let chain: ToyChain;
+/** The same up to block 5, and longer. */
+let fork: ToyChain;
+let network: NetworkCli;
+
+beforeAll(async () => {
+  chain = await buildToyChain(withTimes(buildBranch(18, 1), 0, 'ns'));
+  fork = await extendChain(chain, 6, withTimes(buildBranch(20, 2), 6, 'ns'));
+});
+beforeEach(async () => {
+  network = await openNetworkCli();
+});
+afterEach(async () => await network[Symbol.asyncDispose]());
+
+const at = (head: number, { blocks } = chain) => ({ blocks, head });
+
+async function backUpToBlock5(): Promise<void> {
+  await network.start([at(5), at(5)]);
+  expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 5 }, warnings: [] });
+}
+
+describe('a node that answers and keeps every new block from being exported', () => {
+  test.each([
+    ['a validator', () => [at(17), at(17), at(5)], 'blocks 6 to 17 are not backed up; bank-2 stands still'],
+    ['the monitor', () => [at(5), at(5), at(6)], 'the monitor stays at block 5, while bank-2 is at block 6'],
+    ['a validator on another branch', () => [at(17), at(20, fork), at(17)], /bank-1 has 0x\w+ for block 6: it is on/],
+  ])('fails the run and doctor by name: %s', async (_, nodes, text) => {
+    await backUpToBlock5();
+    await network.start(nodes());
+    const error = { name: 'ConsensusStalled', message: expect.stringMatching(text) };
+    expect(await network.run(2, 'backup')).toMatchObject({ exit: 4, json: { error } });
+    expect((await network.run(2, 'doctor')).exit).toBe(4);
+    expect((await network.run(2, 'status')).json).toMatchObject({ chains: [{ last: { seq: 1 }, failed: { error } }] });
+  });
+
+  test('is waited for while a new block reaches it', async () => {
+    await backUpToBlock5();
+    const [, late] = await network.start([at(6), at(5)]);
+    jest.mocked(systemRetryTiming.pause).mockImplementationOnce(async () => late?.setHead(6));
+    expect((await network.run(2, 'backup')).json).toMatchObject({ head: { number: 6 }, warnings: [], backlog: null });
+  });
+
+  test('is only named if `agreement` does without it', async () => {
+    await backUpToBlock5();
+    await network.start([at(17), at(17), at(5)], 'agreement: 1');
+    expect(await network.run(2, 'backup')).toMatchObject({
+      exit: 0,
+      json: { head: { number: 17 }, backlog: null, warnings: [expect.stringContaining('bank-2 has no block 17')] },
+    });
+  });
+});
+
+describe('a validator that does not answer', () => {
+  test.each([
+    [40, false],
+    [600, true],
+  ])('for %d s raises an alarm: %s', async (awaySeconds, pages) => {
+    await backUpToBlock5();
+    const [, validator] = await network.start([at(17), at(17)]);
+    const dropNextCall = () => validator?.plan('drop', 'drop', 'drop');
+    dropNextCall();
+    let waited = 0;
+    jest.mocked(systemRetryTiming.pause).mockImplementation(async (seconds) => {
+      // Shorter pauses are those between the attempts of one call.
+      if (seconds < 10) return;
+      waited += seconds;
+      if (waited < awaySeconds) dropNextCall();
+    });
+    const { stderr } = await network.run(12, 'serve', '--once');
+    expect([stderr.includes('CONSENSUS_STALLED raised'), stderr.includes('is sealed')]).toEqual([pages, !pages]);
+    jest.mocked(systemRetryTiming.pause).mockImplementation(async (_, signal) => signal.throwIfAborted());
+  });
+});
+
+test('QBFT nodes that all stand still at one block are named after an hour', async () => {
+  const qbft = await buildToyChain([{}, { seal: buildQbftSeal() }]);
+  await network.start([qbft, qbft]);
+  await network.run(1, 'backup');
+  expect((await network.run(1.5, 'backup')).json).toMatchObject({ code: 'SEALED', warnings: [] });
+  expect(await network.run(2, 'backup')).toMatchObject({
+    exit: 0,
+    json: { warnings: [expect.stringMatching(/^no new block since 2026-11-01T01:00\S+ on the monitor, bank-1,/)] },
+  });
+});
+
+describe('the RPO of a chain', () => {
+  test.each([
+    ['a validator', () => [at(17), at(9)], 'bank-1 stands still'],
+    ['the monitor', () => [at(9), at(17)], 'the monitor stays at block 9'],
+  ])('counts from the first block that %s holds back', async (_, nodes, text) => {
+    await network.start(nodes());
+    const served = await network.run(12, 'serve', '--once');
+    expect(served.stderr).toContain(`blocks 10 to 17 are not backed up; ${text}`);
+    expect(served.stderr).toContain('RPO_EXCEEDED raised');
+    expect((await network.run(12, 'status')).json).toMatchObject({
+      code: 'OVERDUE',
+      chains: [{ last: { head: { number: 9 } }, rpoSeconds: 12 * 3600 - 600, backlog: { newest: 17 } }],
+    });
+    expect((await network.run(12, 'verify', '--all')).json).toMatchObject({ chains: [{ findings: [] }] });
+    expect((await network.run(18, 'serve', '--once')).stderr).toContain('CONSENSUS_STALLED raised');
+
+    await network.start([at(17), at(17)]);
+    expect((await network.run(19, 'serve', '--once')).stderr).toContain('RPO_EXCEEDED cleared');
+    expect((await network.run(19, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ backlog: null }] });
+  });
+
+  test.each([
+    ['no node has a new block', ''],
+    ['its newest blocks lack confirmations', 'confirmations: 3'],
+  ])('counts from the last run while %s', async (_, settings) => {
+    await network.start([at(17), at(17)], settings);
+    await network.run(1, 'backup');
+    expect(await network.run(100, 'backup')).toMatchObject({ exit: 0, json: { files: [], warnings: [] } });
+    expect((await network.run(101, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ rpoSeconds: 3600 }] });
+  });
+
+  test('counts from the first block that is not final, once `finalized` stands still', async () => {
+    await network.start([{ ...at(17), finalized: 9 }, at(17)]);
+    expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 9 }, backlog: null });
+    expect((await network.run(12, 'backup')).exit).toBe(0);
+    const status = await network.run(12, 'status');
+    expect(status.json).toMatchObject({ code: 'OVERDUE', chains: [{ rpoSeconds: 12 * 3600 - 600 }] });
+  });
+});

@@ -1,0 +1,55 @@
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { afterAll, describe, expect, test } from '@jest/globals';
+import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
+import { PROGRAM } from '../../../support/cli/fixture.ts';
+import { measurePeakMemory } from '../../../support/memory.ts';
+
+/** Of the files together: how little it takes depends on the machine. */
+const SIZE_MEGABYTES = 300;
+const dir = mkdtempSync(join(tmpdir(), 'ledgerhold-chain-memory-'));
+afterAll(() => rmSync(dir, { recursive: true }));
+
+/** What the verification of the files took. */
+async function megabytes(files: readonly string[]): Promise<number> {
+  const verify = spawn(process.execPath, [PROGRAM, 'chain', 'verify', '--quiet', ...files], {
+    cwd: dir,
+    stdio: 'ignore',
+  });
+  return measurePeakMemory(verify);
+}
+
+function threeOf(name: string, bytes: Uint8Array): string[] {
+  const files = [1, 2, 3].map((n) => `${n}-${name}`);
+  for (const file of files) writeFileSync(join(dir, file), bytes);
+  return files;
+}
+
+describe('memory, with three files', () => {
+  test.each([
+    ['plain', (bytes: Uint8Array) => bytes],
+    ['gzip', (bytes: Uint8Array) => gzipSync(bytes, { level: 1 })],
+    ['zstd', (bytes: Uint8Array) => zstdCompressSync(bytes)],
+  ])('is less than the blocks of 100 MB in each, %s', async (name, compress) => {
+    const { blocks } = await buildToyChain(
+      Array.from({ length: 50 }, (_, n) => ({ transactions: buildToyTransactions(n) })),
+    );
+    const once = Buffer.concat(blocks);
+    const bytes = Buffer.concat(Array.from({ length: Math.ceil(1e8 / once.length) }, () => once));
+    expect(await megabytes(threeOf(name, compress(bytes)))).toBeLessThan(SIZE_MEGABYTES);
+  });
+
+  test('is less than them with blocks of 9 MB', async () => {
+    const huge = { transactions: [new Uint8Array(9_000_000).fill(3)] };
+    const { blocks } = await buildToyChain(Array.from({ length: 12 }, () => huge));
+    expect(await megabytes(threeOf('huge', Buffer.concat(blocks)))).toBeLessThan(SIZE_MEGABYTES);
+  });
+
+  test('is less than them for a gzip bomb, which is refused at its first byte', async () => {
+    const files = threeOf('bomb.gz', gzipSync(Buffer.alloc(500_000_000), { level: 1 }));
+    expect(await megabytes(files)).toBeLessThan(SIZE_MEGABYTES);
+  });
+});

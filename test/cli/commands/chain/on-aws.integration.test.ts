@@ -1,0 +1,103 @@
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { EthereumNode } from '../../../../src/config/nodes.ts';
+import { isChainNode } from '../../../../src/config/order.ts';
+import { Config } from '../../../../src/config/schema.ts';
+import { getChainMachineName } from '../../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../../src/core/executions.ts';
+import { getDeploymentIfChainRunsOnAws } from '../../../../src/features/backup/chain/on-aws.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { type FakeStepFunctions, startFakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
+import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
+import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
+import { DEPLOYMENT } from '../../../support/cli/on-aws.ts';
+import { generateKeys } from '../../../support/sets/toy-sets.ts';
+
+const MACHINE = buildStateMachineArn(DEPLOYMENT, getChainMachineName('acme', 'consortium'));
+
+describe('backup of a chain that is deployed', () => {
+  let fake: FakeStepFunctions;
+  let here: ChainCli;
+  const before = { ...process.env };
+  beforeEach(async () => {
+    fake = await startFakeStepFunctions(MACHINE);
+    here = await startChainCli(20);
+    await here.configure(`aws: { account: '${DEPLOYMENT.account}', region: ${DEPLOYMENT.region} }\n`);
+    Object.assign(process.env, {
+      AWS_ENDPOINT_URL_SFN: fake.endpoint,
+      AWS_ACCESS_KEY_ID: 'key',
+      AWS_SECRET_ACCESS_KEY: 'secret',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    });
+  });
+  afterEach(async () => {
+    process.env = before;
+    await here[Symbol.asyncDispose]();
+    await fake[Symbol.asyncDispose]();
+  });
+
+  test('starts the deployed run, reads no block itself, and ends as the local verb does', async () => {
+    const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
+    const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
+    fake.onStart = async (execution) => {
+      execution.enter('Claim the slot');
+      execution.succeed(await history.run(JSON.parse(execution.input).run.slot));
+    };
+    const first = await here.cli('backup', '--slot', '2026-11-24T06:00:00Z');
+    expect(first.json()).toMatchObject({
+      code: 'SEALED',
+      node: 'consortium',
+      seq: 1,
+      left: 0,
+      head: { number: 19 },
+      execution: expect.stringContaining(':execution:ledgerhold-acme_consortium:consortium-2026-11-24T060000Z-'),
+    });
+    expect(first.stderr).toContain('Claim the slot');
+    const [started] = fake.executions.values();
+    expect(JSON.parse(started?.input ?? '')).toEqual({
+      run: {
+        network: 'acme',
+        node: 'consortium',
+        protocol: 'ethereum',
+        slot: '2026-11-24T06:00:00Z',
+        reason: 'manual',
+      },
+    });
+    const again = await here.cli('backup', '--slot', '2026-11-24T06:00:00Z');
+    expect(again.json()).toMatchObject({ code: 'ALREADY_SEALED', seq: 1 });
+    expect(here.node.requests).toEqual([]);
+  });
+
+  test('that fails there ends with its name', async () => {
+    fake.onStart = (execution) => execution.fail('ConsensusStalled', '{"errorMessage":"bank-a is behind"}');
+    expect((await here.cli('backup')).json()).toMatchObject({
+      error: { name: 'ConsensusStalled', message: 'bank-a is behind' },
+    });
+  });
+});
+
+test.each([
+  ['http://10.0.0.1:8545', DEPLOYMENT],
+  [{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:rpc-AbCdEf' }, DEPLOYMENT],
+  [{ env: 'RPC' }, undefined],
+])('a chain with a node at %j runs on AWS: %j', (rpc, expected) => {
+  const config = Config.parse({
+    network: 'acme',
+    vault: { folder: 'v' },
+    encryption: 'none',
+    signing: { kms: 'k' },
+    aws: DEPLOYMENT,
+    nodes: [
+      {
+        name: 'consortium',
+        protocol: 'ethereum',
+        client: 'geth',
+        enabled: true,
+        monitor: { rpc: 'http://10.0.0.1:8545' },
+        validators: [{ name: 'bank-a', rpc }],
+      },
+    ],
+  });
+  const [node] = config.nodes.filter(isChainNode);
+  expect(getDeploymentIfChainRunsOnAws(config, node as EthereumNode)).toEqual(expected);
+});

@@ -1,0 +1,164 @@
+import { randomUUID } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import type { MemberAction } from '../../../../src/core/members/members.ts';
+import { Instant } from '../../../../src/core/names.ts';
+import { readMembers, updateMember } from '../../../../src/vault/members/members.ts';
+import { MemberStore } from '../../../fakes/member-store.ts';
+import { runCli } from '../../../support/cli/cli.ts';
+import { type Loopback, serve } from '../../../support/loopback.ts';
+import { createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../../support/members/api-fixture.ts';
+import { serveMemberApi } from '../../../support/members/api-server.ts';
+import { deliverOrThrow } from '../../../support/members/deliver-or-throw.ts';
+import { ToyHistory, unprovenSigner } from '../../../support/members/toy-deliveries.ts';
+
+const credentials = { accessKeyId: 'of-bank-a', secretAccessKey: randomUUID(), sessionToken: randomUUID() };
+const BUCKET = ['--bucket', 'bank-a-ledgers', '--region', 'eu-west-1'];
+const original = { ...process.env };
+const SETTINGS = {
+  AWS_PROFILE: '',
+  AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+  AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+  AWS_SESSION_TOKEN: credentials.sessionToken,
+  AWS_REGION: 'eu-central-1',
+  AWS_EC2_METADATA_DISABLED: 'true',
+};
+
+let api: ReturnType<typeof createApiFixture>;
+let server: Loopback;
+beforeEach(async () => {
+  Object.assign(process.env, SETTINGS);
+  api = createApiFixture();
+  server = await serveMemberApi(api, credentials, SETTINGS.AWS_REGION);
+});
+afterEach(async () => {
+  for (const name of Object.keys(SETTINGS)) {
+    if (original[name] === undefined) delete process.env[name];
+    else process.env[name] = original[name];
+  }
+  await server[Symbol.asyncDispose]();
+});
+
+/** `whileWaiting` runs when the command begins to wait for a check. */
+const run = (args: readonly string[], whileWaiting?: () => unknown) =>
+  runCli(['member', ...args], {
+    cwd: tmpdir(),
+    env: { LEDGERHOLD_API: `${server.origin}/v1/`, LEDGERHOLD_MEMBER: 'bank-a' },
+    now: api.ports.clock.now,
+    onStderr: (text) => void (text.includes('waiting') && whileWaiting?.()),
+  });
+const member = async (...args: string[]) => {
+  const result = await run([...args, '--json']);
+  return { exit: result.exit, ...result.json() };
+};
+const act = (action: MemberAction) => updateMember(getOperatorRegistry(api), 'bank-a', action);
+const failCheck = (name: string) =>
+  act({
+    what: 'check',
+    report: {
+      at: Instant.parse('2026-11-01T00:00:00.000Z'),
+      faults: [{ name, message: 'it is so', remedy: 'Mend it.' }],
+    },
+  });
+
+test('a member without a config gets a template, registers, receives, pauses and leaves', async () => {
+  expect(await member('status')).toMatchObject({ exit: 0, code: 'NOT_REGISTERED' });
+  expect(await member('template', '--for', 'terraform')).toMatchObject({
+    prefix: 'ledgerhold/acme/bank-a/',
+    role: 'arn:aws:iam::111111111111:role/ledgerhold-acme_Delivery',
+  });
+  const registered = await run(['register', ...BUCKET], () => act(PASSED_CHECK));
+  expect([registered.exit, registered.stdout]).toEqual([
+    0,
+    expect.stringMatching(/ledgerhold member resume --api \S+ --member bank-a/),
+  ]);
+  expect(await member('template', '--for', 'json')).toMatchObject({ bucket: 'bank-a-ledgers' });
+  const history = new ToyHistory(api.vault);
+  await history.seal(Buffer.from('first'));
+  expect(await member('resume')).toMatchObject({ exit: 0, code: 'ACTIVE', next: null });
+  const ports = { ...getOperatorRegistry(api), signer: unprovenSigner, signal: AbortSignal.any([]) };
+  const members = (await readMembers(api.vault)).members.map(({ value }) => value);
+  await deliverOrThrow({ ...ports, openDestination: () => new MemberStore('bank-a') }, members);
+  api.later(1);
+  // More than a page.
+  for (let n = 0; n < 55; n += 1) await history.seal(Buffer.from('later'));
+  expect((await run(['files'])).stdout).toMatch(/^consortium: 56 files, 1 delivered\n +blocks 0-0 .* delivered/);
+  expect(await member('set', '--no-chain-files', '--chains', 'consortium')).toMatchObject({
+    status: { chainFiles: false, chains: ['consortium'] },
+  });
+  expect(await member('pause')).toMatchObject({ exit: 0, code: 'PAUSED', status: { environmentBackupTarget: false } });
+  expect(await member('leave')).toMatchObject({ exit: 0, code: 'LEFT' });
+  expect(await member('resume')).toMatchObject({ exit: 5, error: { remedy: expect.stringMatching(/member status/) } });
+});
+
+test('the template names the role of an operator in a further Region', async () => {
+  Object.assign(api.ports, { namedRegion: 'eu-north-1' });
+  expect(await member('template', '--for', 'cdk')).toMatchObject({
+    role: expect.stringMatching(/eu-north-1_Delivery$/),
+  });
+});
+
+test('a failed or missing check, a suspension and a lag are no success, and each has a next step', async () => {
+  expect((await run(['register', ...BUCKET], () => api.later(301))).exit).toBe(3);
+  const failed = await run(['check'], () => failCheck('OVERWRITABLE'));
+  expect([failed.exit, failed.stdout]).toEqual([1, expect.stringMatching(/OVERWRITABLE +it is so[^]*member check/)]);
+  await failCheck('EMPTIED');
+  expect(await member('status')).toMatchObject({
+    exit: 1,
+    next: { argv: ['member', 'register', ...BUCKET, '--again'] },
+  });
+  expect(await member('register', ...BUCKET, '--again', '--no-wait')).toMatchObject({ exit: 0, code: 'CHECK_PENDING' });
+  await act(PASSED_CHECK);
+  await member('resume');
+  await new ToyHistory(api.vault).seal(Buffer.from('blocks'));
+  api.later(7 * 3600);
+  expect(await member('status')).toMatchObject({
+    exit: 1,
+    next: { text: expect.stringMatching(/nothing was delivered/) },
+  });
+  await act({ what: 'suspend', fault: { name: 'SUSPENDED', message: 'unpaid', remedy: 'Ask.' } });
+  expect(await member('resume')).toMatchObject({ exit: 1, next: { argv: null } });
+  expect(await member('register', ...BUCKET)).toMatchObject({ exit: 5 });
+});
+
+test('bad input changes nothing', async () => {
+  for (const args of [
+    ['register', '--bucket', 'No.Bucket', '--region', 'eu-west-1'],
+    ['register', ...BUCKET, '--member', 'bank-b'],
+    ['status', '--member', '../nodes/consortium/backup'],
+    ['status', '--api', 'not a URL'],
+    ['status', '--api', `${server.origin}/v1?x=1`],
+    ['status', '--api', server.origin.replace('http:', 'ftp:')],
+    ['template', '--for', 'cdk', '--kms', 'alias/mine'],
+    ['pause'],
+    ['set'],
+    ['verify'],
+  ])
+    expect([args, (await member(...args)).exit]).toEqual([args, 2]);
+  expect(api.vault.objects.size).toBe(0);
+});
+
+test('a refused signature is reported without the session token', async () => {
+  process.env['AWS_SECRET_ACCESS_KEY'] = 'another';
+  const { exit, stderr } = await run(['status']);
+  expect([exit, stderr.includes(credentials.sessionToken)]).toEqual([2, false]);
+  expect(stderr).toMatch(/execute-api:Invoke/);
+});
+
+test('a throttled read is repeated, new fields are ignored, and no redirect or other page is accepted', async () => {
+  await member('register', ...BUCKET, '--no-wait');
+  const { status } = (await member('status')) as unknown as { status: { totals: object } };
+  const answers: [number, string][] = [
+    [429, '{}'],
+    [200, JSON.stringify({ ...status, added: 1, totals: { ...status.totals, added: 1 } })],
+    [302, ''],
+    [200, '<html>'],
+  ];
+  await using other = await serve((_, response) => {
+    const [code = 500, body] = answers.shift() ?? [];
+    response.writeHead(code, { location: `${server.origin}/v1/members/bank-a` }).end(body);
+  });
+  const exits = [];
+  for (let n = 0; n < 3; n += 1) exits.push((await member('status', '--api', other.origin)).exit);
+  expect(exits).toEqual([0, 2, 4]);
+});

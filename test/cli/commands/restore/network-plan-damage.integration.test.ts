@@ -1,0 +1,127 @@
+import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { NodeName } from '../../../../src/core/names.ts';
+import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
+import { Run } from '../../../../src/core/sets/run.ts';
+import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
+import { chooseVerifiedStates } from '../../../../src/features/restore/plan/network/verified-states.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../../../src/features/restore/plan/parts.ts';
+import { readSetsAndPositionsOfAffectedParts } from '../../../../src/features/restore/plan/survey-parts.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { canton } from '../../../../src/protocols/canton/canton.ts';
+import { getProtocol } from '../../../../src/protocols/registry.ts';
+import { runCli } from '../../../support/cli/cli.ts';
+import { loadTestContext } from '../../../support/context.ts';
+import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
+
+const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'];
+const ROLES = ['app', 'participant'];
+
+describe('restore plan --lost reads the bytes of what it chooses', () => {
+  let folder = '';
+  const changeByte = async (set: number, component: string): Promise<void> => {
+    const file = join(folder, 'vault/sets/bank/runs', SLOTS[set - 1] ?? '', '1', `${component}.bin`);
+    const bytes = await readFile(file);
+    bytes[0] = (bytes[0] ?? 0) ^ 1;
+    await chmod(file, 0o600);
+    await writeFile(file, bytes);
+  };
+  const plan = async (...args: string[]) => {
+    const lost = ['restore', 'plan', '--lost', 'bank', '--public-key', 'own.pem', '--json', ...args];
+    const { exit, stderr, json } = await runCli(lost, { cwd: folder, now: () => new Date('2026-11-02T00:00:00Z') });
+    const parts = NetworkPlan.parse(json()['plan']).parts.map(({ choice, rejected }) => ({
+      chosen: choice.kind === 'set' ? choice.set : choice.kind,
+      rejected: rejected.map(({ why }) => why),
+    }));
+    return { exit, stderr, parts };
+  };
+  const damaged = expect.stringMatching(/^damaged: the bytes of sets\/bank\/.* have changed/);
+
+  // Some tests damage it.
+  beforeEach(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'ledgerhold-whole-'));
+    const keys = generateKeys();
+    await writeFile(join(folder, 'own.pem'), keys.publicKey);
+    await writeFile(join(folder, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
+    const own = (name: string) => `${name}: { postgres: { url: "postgres://canton@localhost/${name}?host=/nowhere" } }`;
+    await writeFile(
+      join(folder, 'ledgerhold.yaml'),
+      `network: toy-net\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./signing-key.pem }
+nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(', ')} } }\n`,
+    );
+    const components = Run.shape.components.parse(ROLES.map((role) => ({ component: role, role })));
+    for (const [index, slot] of SLOTS.entries()) {
+      const readings = {
+        app: buildReading('app', 'ingested-offset', 10 * index + 5),
+        participant: buildReading('participant', 'ledger-end', 10 * index + 7),
+      };
+      const fixture = {
+        vault: createFolderVault(join(folder, 'vault')),
+        keys,
+        protocol: canton,
+        now: () => new Date(slot),
+      };
+      await runToyBackup(fixture, slot, { node: NodeName.parse('bank'), protocol: 'canton', components }, readings);
+    }
+  });
+  afterEach(() => rm(folder, { recursive: true }));
+
+  test('and takes older sets instead of those that cannot be read, unless the whole vault cannot', async () => {
+    const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
+    const vault = createFolderVault(join(folder, 'vault'));
+    const configured = listConfiguredDatabasesWithInvariants(ctx);
+    const laws = listInvariants(configured);
+    const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
+    const prove = { vault, publicKeys, lookupProtocol: getProtocol };
+    const lost = new Set(configured.map(({ id }) => id));
+    const found = await readSetsAndPositionsOfAffectedParts(ctx, configured, lost, {
+      ...prove,
+      accept: [],
+      now: ctx.clock.now(),
+    });
+    const chosen = async (isUnreadable: (key: string) => boolean) => {
+      const read: Vault['read'] = async function* (key, range) {
+        if (isUnreadable(key)) throw new VaultUnavailable(`${key} is archived`, 'Bring it back.');
+        yield* vault.read(key, range);
+      };
+      const { decisions } = await chooseVerifiedStates(ctx, found, {
+        verify: { ...prove, vault: { ...vault, read } },
+        invariants: laws,
+        repairedFirst: [],
+        withRepairs: false,
+        addStates: (parts) => parts,
+      });
+      return decisions;
+    };
+    expect(await chosen((key) => key.endsWith('T08:00:00Z/1/participant.bin'))).toMatchObject([
+      { choice: { set: 'bank/2' } },
+      { choice: { set: 'bank/2' }, rejected: [{ why: expect.stringMatching(/^cannot be read: .* is archived$/) }] },
+    ]);
+    let reads = 0;
+    const once = (key: string) => key.endsWith('T08:00:00Z/1/participant.bin') && reads++ === 0;
+    expect(await chosen(once)).toMatchObject([{ choice: { set: 'bank/3' } }, { choice: { set: 'bank/3' } }]);
+    await expect(chosen(() => true)).rejects.toThrow(VaultUnavailable);
+  });
+
+  test('and takes older sets instead of damaged ones, for each database as new as it can be', async () => {
+    expect(await plan('--out', 'good')).toMatchObject({ exit: 0, parts: [{ chosen: 'bank/3' }, { chosen: 'bank/3' }] });
+    const again = ['restore', 'plan', '--lost', 'bank', '--public-key', 'own.pem', '--out', 'good'];
+    const refused = await runCli(again, { cwd: folder, now: () => new Date('2026-11-02T00:00:00Z') });
+    expect(refused).toMatchObject({ exit: 2, stderr: expect.stringMatching(/^UsageError: the folder good exists/) });
+    await changeByte(3, 'participant');
+    const behind = await plan('--out', 'one');
+    expect(behind).toMatchObject({ exit: 0, parts: [{ chosen: 'bank/2' }, { chosen: 'bank/2', rejected: [damaged] }] });
+    expect(behind.stderr).toContain('reading every byte of bank/participant in bank/3');
+    await changeByte(2, 'app');
+    expect(await plan('--out', 'two', '--full')).toMatchObject({
+      exit: 0,
+      parts: [{ chosen: 'bank/1', rejected: [expect.any(String), damaged] }, { chosen: 'bank/2' }],
+    });
+    await changeByte(2, 'participant');
+    await changeByte(1, 'participant');
+    const none = await plan('--out', 'none');
+    expect(none).toMatchObject({ exit: 5, parts: [{}, { chosen: 'repair', rejected: [damaged, damaged, damaged] }] });
+  });
+});

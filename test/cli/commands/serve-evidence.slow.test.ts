@@ -1,0 +1,88 @@
+import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { findLastGoodRestore, getReadAt } from '../../../src/core/evidence/queries.ts';
+import { backUpAndTestRestore } from '../../../src/features/restore/drill/keyless-test.ts';
+import { serveOnce } from '../../../src/features/serve/serve.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { readEvidence } from '../../../src/vault/evidence.ts';
+import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+
+let fixture: CliFixture;
+const stops: (() => Promise<void>)[] = [];
+const at = (...names: string[]) => join(fixture.folder, ...names);
+
+describeWithPostgres('evidence under serve', () => {
+  beforeAll(async () => {
+    fixture = await startCliFixture();
+    stops.push(fixture.stop);
+    await chmod(fixture.folder, 0o755);
+    await mkdir(at('scratch'));
+  });
+  afterAll(() => Promise.all(stops.map((stop) => stop())));
+
+  async function load(hours: number, dir = 'scratch') {
+    await fixture.config(
+      'ledgerhold.yaml',
+      `${fixture.yaml}secondVault: { folder: second }\nrestoreTests: { every: 12 hours, dir: ${dir} }\n`,
+    );
+    const events: ProgressEvent[] = [];
+    const clock = { now: () => new Date(Date.now() - (24 - hours) * 3_600_000) };
+    const ctx = await loadTestContext({ cwd: fixture.folder, env: { ...process.env, ...fixture.env }, clock, events });
+    const vault = await ctx.openVault();
+    const read = async () => {
+      const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+      return readEvidence({ vault, network: 'acme', trust }, 'validator-1', clock.now());
+    };
+    return { ctx, read, log: () => events.map(({ message }) => message).join('\n') };
+  }
+
+  test('a test without room fails no backup, and says what to do', async () => {
+    const { ctx, read, log } = await load(0, 'missing');
+    expect(await serveOnce(ctx)).toMatchObject({ errors: [], slots: [{ end: { state: 'done' } }] });
+    expect(log()).toMatch(/restore test of validator-1\/1 was not run: .*restoreTests\.dir/);
+    expect(await read()).toMatchObject({ restores: [], failures: [{ task: 'restore-test' }] });
+    expect(getReadAt(await read(), { seq: 1 }, 'second')).toBeDefined();
+  });
+
+  test('the next backup is restored without the operator’s key, which that does not confirm', async () => {
+    const { ctx, read } = await load(4);
+    expect((await serveOnce(ctx)).errors).toEqual([]);
+    expect(await read()).toMatchObject({ restores: [{ seq: 2 }], keys: [], failures: [] });
+    expect(findLastGoodRestore(await read())?.seq).toBe(2);
+    expect(await readdir(at('scratch'))).toEqual([]);
+    const manifest = await readFile(at('vault/sets/validator-1/manifests/00000002.json'), 'utf8');
+    expect([...new Set(manifest.match(/age1\w+/g))]).toEqual(fixture.yaml.match(/age1\w+/g));
+  });
+
+  test('no test runs within the interval, unless a person asks', async () => {
+    const { ctx, read } = await load(8);
+    await serveOnce(ctx);
+    expect((await read()).restores).toHaveLength(1);
+    expect(await backUpAndTestRestore(ctx, { node: 'validator-1' })).toEqual({
+      set: 'validator-1/4',
+      outcome: 'passed',
+    });
+  });
+
+  test('on a new machine, the second vault and the two keys lead to a restore', async () => {
+    await mkdir(at('new'));
+    await rm(at('vault'), { recursive: true });
+    const server = await startThrowawayPostgres();
+    stops.push(server.stop);
+    const env = { VALIDATOR_DB_URL: server.url('validator'), PARTICIPANT_DB_URL: server.url('participant') };
+    const run = async (...args: string[]) => {
+      const { status, stderr } = await waitForResult(
+        fixture.start([...args, '--config', 'new/ledgerhold.yaml', '--identity', 'identity.txt'], env),
+      );
+      return status === 0 ? 0 : stderr;
+    };
+    expect(await run('init', '--vault', 'second', '--public-key', 'public-key.pem')).toBe(0);
+    expect(await run('restore', 'plan', '--set', '2', '--out', 'plan.json')).toBe(0);
+    expect(await run('restore', 'apply', 'plan.json', '--fenced')).toBe(0);
+  });
+});

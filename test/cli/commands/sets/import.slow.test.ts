@@ -1,0 +1,148 @@
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { runCli } from '../../../support/cli/cli.ts';
+import { serve } from '../../../support/loopback.ts';
+import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
+
+const fixtures = process.env['LEDGERHOLD_FIXTURES'];
+const ROLES = ['participant', 'mediator', 'sequencer'];
+/** Where a dump in the custom format has the day on which it was made. */
+const DAY_AT = 32;
+const described = fixtures === undefined ? describe.skip : describe;
+
+described(`import of recorded dumps${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`, () => {
+  let cwd = '';
+  beforeEach(async () => {
+    cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-import-'));
+    await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
+    cpSync(join(fixtures ?? '', 'canton'), cwd, { recursive: true });
+    const component = (role: string) => `      ${role}: { postgres: { url: { env: DATABASE_${role} } } }`;
+    writeFileSync(
+      join(cwd, 'ledgerhold.yaml'),
+      `network: acme
+timeZone: UTC
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - name: sync
+    protocol: canton
+    components:
+${ROLES.map(component).join('\n')}
+`,
+    );
+  });
+  afterEach(() => rmSync(cwd, { recursive: true, force: true }));
+
+  /** No server is there: nothing may ask one. */
+  const env = Object.fromEntries(
+    ROLES.map((role) => [`DATABASE_${role}`, `postgres://node:${randomUUID()}@127.0.0.1:1/${role}`]),
+  );
+  const cli = (now: string, ...args: string[]) =>
+    runCli([...args, '--json'], { cwd, env: { ...process.env, ...env }, now: () => new Date(now) });
+  const filesOf = (set: string) => ROLES.map((role) => `${role}=${set}-${role}.dump`);
+
+  test('makes a proven set of dumps in order, which is as old as they are', async () => {
+    const done = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('a'));
+    expect(done.json()).toMatchObject({ code: 'SEALED', set: 'sync/1' });
+    const status = await cli('2026-11-22T08:00:00Z', 'status');
+    const [node] = status.json()['nodes'] as { rpoSeconds: Record<string, number> }[];
+    expect(Object.values(node?.rpoSeconds ?? {}).map((age) => Math.round(age / 3600))).toEqual([25, 25, 25]);
+    const proved = await cli('2026-11-22T08:00:00Z', 'verify', '--deep');
+    expect(proved.json()).toMatchObject({ code: 'PROVEN_DEEP' });
+    expect((await cli('2026-11-22T08:00:00Z', 'drill')).json()).toMatchObject({ code: 'DRILL_PASSED' });
+    const again = await cli('2026-11-22T08:00:00Z', 'import', ...filesOf('a').toReversed(), '--node', 'sync');
+    expect({ exit: again.exit, code: again.json()['code'] }).toEqual({ exit: 5, code: 'NEWER_SET_THERE' });
+    const late = await cli('2026-12-23T08:00:00Z', 'restore', 'plan');
+    // Past the age limit, which is waived because the sequencer is in the set.
+    expect(late.json()).toMatchObject({ code: 'PLANNED', plan: { accepted: [{ hazard: 'old' }] } });
+  });
+
+  test('takes dumps of a Splice validator however old they are, and later ones after them', async () => {
+    const [own = ''] = JSON.parse(readFileSync(join(cwd, 'positions.json'), 'utf8')).a.participant.common_node_id;
+    await using validator = await serve((_request, response) =>
+      response.end(JSON.stringify({ ...buildIdentitiesDump(), id: `PAR::${own}` })),
+    );
+    const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
+    const splice = `protocol: splice
+    identities: { url: ${validator.origin}, auth: { unsafe: { user: administrator, audience: https://example.com } } }
+    components:
+      participant: { postgres: { url: { env: DATABASE_participant } } }
+      validator-app: { postgres: { url: { env: DATABASE_sequencer } } }
+`;
+    writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replace(/protocol: canton[^]*/, splice));
+    const files = { participant: 'a-participant.dump', 'validator-app': 'validator-splice-0.4.15-EMPTY.dump' };
+    const words = Object.entries(files).map(([component, file]) => `${component}=${file}`);
+    const importedAt = async (now: string) => (await cli(now, 'import', ...words)).json();
+    expect(await importedAt('2026-11-30T07:00:00Z')).toMatchObject({ set: 'sync/1' });
+    for (const file of Object.values(files)) {
+      const dump = readFileSync(join(cwd, file));
+      dump[DAY_AT] = (dump[DAY_AT] ?? 0) + 1;
+      writeFileSync(join(cwd, file), dump);
+    }
+    expect(await importedAt('2026-11-30T08:00:00Z')).toMatchObject({ set: 'sync/2' });
+  });
+
+  test('takes plain SQL, dated by its name, by an option or by its file, but no copy of an older state', async () => {
+    const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
+    writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replaceAll(/ +(?:mediator|sequencer):.*\n/g, ''));
+    const named = 'participant-2026-11-21T09:00:00+01:00.dump';
+    execFileSync('pg_restore', ['-f', named, 'b-participant.dump'], { cwd });
+    execFileSync('pg_restore', ['-f', 'older.sql', 'a-participant.dump'], { cwd });
+    const now = '2026-11-22T08:00:00Z';
+    const readRpo = async () => ((await cli(now, 'status')).json()['nodes'] as { rpoSeconds: object }[])[0]?.rpoSeconds;
+    expect((await cli(now, 'import', `participant=${named}`)).json()).toMatchObject({ code: 'SEALED' });
+    expect(await readRpo()).toEqual({ participant: 24 * 3600 });
+    expect((await cli(now, 'verify', '--deep')).json()).toMatchObject({ code: 'PROVEN_DEEP' });
+    expect((await cli(now, 'drill')).json()).toMatchObject({ code: 'DRILL_PASSED' });
+    utimesSync(join(cwd, 'older.sql'), new Date(now), new Date(now));
+    expect((await cli(now, 'import', 'participant=older.sql')).json()).toMatchObject({
+      error: { name: 'NewerSetThere', message: expect.stringMatching(/as the \S+ of participant shows/) },
+    });
+    const later = await cli(
+      '2026-11-22T07:59:00Z',
+      'import',
+      'participant=older.sql',
+      '--dumped-at',
+      '2026-11-22T07:00',
+    );
+    expect(later.json()).toMatchObject({ code: 'SEALED' });
+  });
+
+  test('makes no set of dumps in the wrong order', async () => {
+    const refused = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('b'));
+    expect({ exit: refused.exit, code: refused.json()['code'] }).toEqual({ exit: 1, code: 'ORDER_VIOLATED' });
+    expect(refused.stdout).toContain('Try an older dump of the node that is ahead');
+    expect((await cli('2026-11-22T07:00:00Z', 'sets')).json()).toMatchObject({ sets: [] });
+    // Nothing was stored, and there is no failed run that would raise an alarm.
+    expect(existsSync(join(cwd, 'vault/leases'))).toBe(false);
+  });
+
+  test('reads nothing if it cannot read all of them', async () => {
+    const files = filesOf('a').with(2, 'sequencer=nowhere.dump');
+    const refused = await cli('2026-11-22T07:00:00Z', 'import', ...files);
+    expect([refused.exit, refused.json()['code']]).toEqual([2, 'FILE_UNREADABLE']);
+    expect(refused.stderr).not.toContain('reading');
+  });
+
+  test.each([
+    ['a missing file', ['participant=a-participant.dump'], 2, /no file for mediator and sequencer/],
+    ['a word without a component', ['a-participant.dump'], 2, /names no database of sync/],
+    ['another role’s dump', [...filesOf('a').slice(1), 'participant=a-sequencer.dump'], 1, /not that of a participant/],
+    ['a folder without a dump', [...filesOf('a').slice(1), 'participant=.'], 3, /folder without toc.dat/],
+    ['a time to come', [...filesOf('a'), '--dumped-at', '2027-01-01'], 2, /in the future/],
+    ['a file that is cut off', [...filesOf('a').slice(1), 'participant=cut.dump'], 1, /damaged/],
+  ])('names %s, and makes no set', async (_, words, exit, message) => {
+    writeFileSync(join(cwd, 'cut.dump'), readFileSync(join(cwd, 'a-participant.dump')).subarray(0, -5000));
+    const refused = await cli('2026-11-22T07:00:00Z', 'import', ...words);
+    expect({ exit: refused.exit, printed: JSON.stringify(refused.json()) }).toEqual({
+      exit,
+      printed: expect.stringMatching(message),
+    });
+  });
+});

@@ -1,0 +1,182 @@
+import { execFile } from 'node:child_process';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { runCli } from '../../../support/cli/cli.ts';
+import { describeWithPostgres } from '../../../support/postgres.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import {
+  appendEvent,
+  CRASH_SAFE_SETTINGS,
+  queryValue,
+  startVolumeDatabases,
+} from '../../../support/sets/volume-databases.ts';
+
+const run = promisify(execFile);
+describeWithPostgres('a database on a persistent volume', () => {
+  let server: ThrowawayPostgres;
+  let folder = '';
+  let restored: (() => Promise<unknown>) | undefined;
+  const inCluster = (name: string) => join(folder, 'cluster', name);
+  const env = () => ({
+    ...process.env,
+    CLUSTER: inCluster(''),
+    PATH: `${folder}:${process.env['PATH']}`,
+    PARTICIPANT: server.url('participant'),
+    SEQUENCER: server.url('sequencer'),
+  });
+  const cli = async (...args: string[]) => {
+    const { exit, json, stderr } = await runCli([...args, '--json'], { cwd: folder, env: env() });
+    return { exit, json: json(), stderr };
+  };
+  const snapshots = async () => (await readdir(inCluster('snapshots'))).filter((file) => file.endsWith('.json'));
+
+  beforeAll(async () => {
+    server = await startVolumeDatabases();
+    await appendEvent(server, 1000);
+    folder = await mkdtemp(join(tmpdir(), 'ledgerhold-volumes-'));
+    await chmod(folder, 0o755);
+    await mkdir(inCluster('claims'), { recursive: true });
+    await mkdir(inCluster('snapshots'));
+    await symlink(server.socketDir, inCluster('claims/pg-data'));
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
+    const kubectl = resolve('test/io/volumes/kubectl.mjs');
+    await writeFile(join(folder, 'kubectl'), `#!/bin/sh\nexec '${process.execPath}' '${kubectl}' "$@"\n`, {
+      mode: 0o755,
+    });
+    const volume = 'volume: { namespace: canton, claim: pg-data }';
+    await writeFile(
+      join(folder, 'ledgerhold.yaml'),
+      `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - name: node-1
+    protocol: canton
+    quiesce: { stop: 'true', start: 'true' }
+    components:
+      participant: { postgres: { url: { env: PARTICIPANT }, ${volume} } }
+      sequencer: { postgres: { url: { env: SEQUENCER } } }
+`,
+    );
+  });
+  afterAll(async () => {
+    await restored?.();
+    await server.stop();
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  test('is refused while somebody may write to it, and no snapshot is left', async () => {
+    const before = await snapshots();
+    const writer = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
+    const { json } = await cli('backup');
+    await writer.end();
+    expect(json).toMatchObject({ code: 'NOT_QUIET', error: { message: expect.stringContaining('forgotten') } });
+    expect(await snapshots()).toEqual(before);
+  });
+
+  test.each([
+    ['fsync', { ...CRASH_SAFE_SETTINGS, fsync: 'off' }],
+    ['full_page_writes', { ...CRASH_SAFE_SETTINGS, full_page_writes: 'off' }],
+  ])('is refused before the writers stop if its server has %s off', async (name, settings) => {
+    const other = await startThrowawayPostgres({ settings });
+    const participant = { PARTICIPANT: other.url('postgres') };
+    const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), ...participant } });
+    await other.stop();
+    expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining(name) } });
+  });
+
+  test('has no snapshot left if another volume is not ready in time, or the run says which', async () => {
+    const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
+    const second = 'volume: { namespace: canton, claim: seq-data, readyWithin: 1 second }';
+    const both = config.replace('env: SEQUENCER }', `env: SEQUENCER }, ${second}`);
+    await writeFile(join(folder, 'two.yaml'), both);
+    await mkdir(inCluster('claims/seq-data'));
+    await writeFile(inCluster('stuck-seq-data'), '');
+    const before = await snapshots();
+    const { json, stderr } = await cli('backup', '--config', 'two.yaml');
+    expect([json['code'], stderr]).toEqual(['VOLUME_NOT_READY', expect.not.stringContaining('could not be deleted')]);
+    expect(await snapshots()).toEqual(before);
+
+    await writeFile(inCluster('locked'), '');
+    const locked = await cli('backup', '--config', 'two.yaml');
+    await rm(inCluster('locked'));
+    const left = (await snapshots()).filter((name) => !before.includes(name));
+    expect(left).toHaveLength(2);
+    for (const file of left) {
+      const name = file.slice(0, -'.json'.length);
+      expect(locked.stderr).toContain(`canton/${name} of this run could not be deleted`);
+      for (const each of [file, name]) await rm(inCluster(`snapshots/${each}`), { recursive: true });
+    }
+  });
+
+  test('comes back by the commands of the plan, and is proved before the node starts', async () => {
+    expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
+    expect(await snapshots()).toHaveLength(1);
+    expect(await cli('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
+    const [snapshot = ''] = await snapshots();
+    await rename(inCluster(`snapshots/${snapshot}`), inCluster('lost'));
+    expect(await cli('verify', '--deep')).toMatchObject({
+      exit: 1,
+      json: { sets: [{ findings: [{ code: 'VOLUME_GONE' }] }] },
+    });
+    await rename(inCluster('lost'), inCluster(`snapshots/${snapshot}`));
+    const without = await runCli(['verify', '--deep', '--json'], { cwd: folder, env: { ...env(), PATH: '/nowhere' } });
+    expect([without.exit, without.json()]).toMatchObject([3, { sets: [{ findings: [{ code: 'VOLUME_UNSEEN' }] }] }]);
+    await appendEvent(server, 2000);
+
+    const planned = await cli('restore', 'plan', '--out', 'plan.json');
+    expect(planned.exit).toBe(0);
+    const plan = planned.json['plan'] as RestorePlan;
+    expect(plan.components.map(({ target }) => target.kind)).toEqual(['volume', 'database']);
+    expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({
+      exit: 5,
+      json: { code: 'VOLUME_NOT_BACK', error: { message: expect.stringContaining('participant') } },
+    });
+
+    const { port, tools } = server;
+    const { uid, gid } = await stat(join(server.socketDir, 'data'));
+    await server.stop();
+    // This deletes the server's files. The old volume is still there.
+    await rm(inCluster('claims/pg-data'));
+    await mkdir(inCluster('claims/pg-data'));
+    for (const { run: line } of plan.deployment.stop.filter((step) => !step.run.startsWith('#'))) {
+      const [program, ...words] = line.split(' ');
+      if (program === 'ledgerhold') expect((await cli(...words)).exit).toBe(0);
+      else await run('sh', ['-ec', line], { cwd: folder, env: env() });
+    }
+    const volume = inCluster('claims/pg-data');
+    const control = (...words: string[]) =>
+      run(join(tools, 'pg_ctl'), ['-D', join(volume, 'data'), '-w', ...words], { uid, gid, cwd: volume });
+    await rm(join(volume, 'data', 'postmaster.pid'), { force: true });
+    await control(
+      '-l',
+      join(volume, 'restored.log'),
+      '-o',
+      `-p ${port} -k ${volume} -c listen_addresses=127.0.0.1`,
+      'start',
+    );
+    restored = () => control('-m', 'immediate', 'stop');
+
+    expect(await cli('restore', 'apply', 'plan.json')).toMatchObject({ exit: 5, json: { code: 'FENCE_MISSING' } });
+    expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({
+      exit: 0,
+      json: { code: 'RESTORED' },
+    });
+    expect(await queryValue(server.url('sequencer'), 'SELECT max(height) AS value FROM seq_block_height')).toBe('1000');
+    expect(await cli('restore', 'plan', '--only', 'participant', '--out', 'only.json')).toMatchObject({ exit: 0 });
+    expect(await cli('restore', 'apply', 'only.json', '--fenced')).toMatchObject({
+      exit: 0,
+      json: { code: 'RESTORED' },
+    });
+    expect(JSON.parse(await readFile(join(folder, 'participant-claim-1.json'), 'utf8')).kind).toBe(
+      'PersistentVolumeClaim',
+    );
+  });
+});

@@ -1,0 +1,107 @@
+import { createPublicKey } from 'node:crypto';
+import { KMSClient } from '@aws-sdk/client-kms';
+import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { jest } from '@jest/globals';
+import { createEmfGauges } from '../../../lambdas/emf-gauges.ts';
+import { createPowertoolsJournal } from '../../../lambdas/journal.ts';
+import { serve } from '../../../lambdas/serve.ts';
+import { watchdog } from '../../../lambdas/watchdog/contract.ts';
+import { type WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
+import { run } from '../../../lambdas/watchdog/run.ts';
+import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/key-states.ts';
+import { createKmsSigner } from '../../../src/aws/kms-signer.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { fetchSecretVersionOrFault } from '../../../src/aws/secret-states.ts';
+import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
+import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
+import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { generateKeys, toyProtocol } from '../sets/toy-sets.ts';
+import { type Datapoint, parseEmbeddedMetrics } from './state.ts';
+import { CREDENTIALS } from './watched-stack.ts';
+
+export const KEYS = ['signing', 'envelope', 'bucket'].map((id) => `arn:aws:kms:eu-central-1:111111111111:key/${id}`);
+export const IDENTITIES_KEY = 'arn:aws:kms:eu-central-1:111111111111:key/identities';
+export const IDENTITIES = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:identities-AbCdEf';
+
+export const createWatchedToyNode = (node = 'toy-1'): WatchedNode =>
+  WatchedNode.parse({
+    node,
+    everySeconds: 14_400,
+    timeZone: 'UTC',
+    components: ['app', 'ledger'],
+    credentials: [CREDENTIALS],
+    identities: IDENTITIES,
+  });
+
+/** A deployed watchdog but for the deployment: its ports are those of AWS, over HTTP, and its numbers those of its log. */
+export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [createWatchedToyNode()]) {
+  const s3 = await startFaultyS3();
+  const account = await startAwsAccount();
+  const keys = generateKeys();
+  const at = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
+  const there = { ...at, endpoint: account.endpoint, maxAttempts: 1 };
+  const client = createS3Client({ ...at, endpoint: s3.endpoint });
+  const vault = createS3Vault({ client, bucket: 'bucket', prefix: 'toy-net', account: '111111111111' });
+  const der = createPublicKey(keys.publicKey).export({ type: 'spki', format: 'der' });
+  for (const arn of [...KEYS, IDENTITIES_KEY]) account.keys.set(arn, { state: 'Enabled', publicKey: der });
+  for (const arn of [CREDENTIALS, IDENTITIES]) account.secrets.set(arn, { versions: { one: ['AWSCURRENT'] } });
+  const rds = createFakeRds({ now: () => fixture.now });
+  const rdsServer = await rds.serve({ maxAttempts: 1 });
+  const fixture = { s3, account, rds, keys, vault: vault as Vault, now: new Date('2026-11-01T08:10:00Z') };
+  const kms = new KMSClient(there);
+  const secrets = new SecretsManagerClient(there);
+  const createPorts = (): WatchdogPorts => ({
+    vault: fixture.vault,
+    clock: { now: () => fixture.now },
+    lookupProtocol: () => toyProtocol,
+    keys: KEYS.slice(0, 1),
+    vaultKeys: KEYS.slice(1),
+    listRetainedSets: createCachedRetainedSetsReader(fixture.vault, { now: () => fixture.now }),
+    gauges: createEmfGauges(),
+    journal: createPowertoolsJournal(),
+    publicKeyPem: createKmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
+    findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
+    inspectKey: createKeyInspector(there),
+    secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
+    fetchSnapshotInventory: (network) => readSnapshotInventory(rdsServer.client, network),
+    snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rdsServer.client),
+  });
+  const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));
+  const handler = serve(watchdog, run, createPorts, environment);
+  const network = NetworkName.parse('toy-net');
+  /** One turn: all that it emitted, and all that it logged. */
+  const turn = async (): Promise<{ metrics: Datapoint[]; log: string[] }> => {
+    const lines = await captureOutputLines(() =>
+      handler({ network, snapshots: true, ofNetwork: true, nodes, keys: [IDENTITIES_KEY] }),
+    );
+    return { metrics: parseEmbeddedMetrics(lines), log: lines.filter((line) => !line.includes('"_aws"')) };
+  };
+  const stop = async () => void (await Promise.all([s3.stop(), account.stop(), rdsServer[Symbol.asyncDispose]()]));
+  return Object.assign(fixture, { turn, stop });
+}
+
+export type WatchdogFixture = Awaited<ReturnType<typeof startWatchdogFixture>>;
+
+/** The lines that `act` writes, whether it fails or not. */
+async function captureOutputLines(act: () => Promise<unknown>): Promise<string[]> {
+  const chunks: string[] = [];
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    jest.spyOn(stream, 'write').mockImplementation((text) => chunks.push(String(text)) > 0),
+  );
+  try {
+    await act();
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+  }
+  return chunks
+    .join('')
+    .split('\n')
+    .filter((line) => line !== '');
+}

@@ -1,0 +1,119 @@
+import { randomUUID } from 'node:crypto';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
+import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import type { ApplyOptions } from '../../../src/features/restore/apply/apply-plan.ts';
+import { formatServerAddress } from '../../../src/features/restore/apply/destinations.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/age.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { splice } from '../../../src/protocols/splice/splice.ts';
+import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
+import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
+import { runBackupInProcess } from '../sets/splice-backups.ts';
+import { generateKeys, type Keys } from '../sets/toy-sets.ts';
+
+/** One set of a toy validator, in a folder, and databases to restore it over. */
+export interface RestoreFixture {
+  readonly folder: string;
+  readonly network: DemoNetwork;
+  readonly vault: Vault;
+  readonly keys: Keys;
+  readonly identity: string;
+  /** Takes one more set; resolves to its number. */
+  backup(slot: string): Promise<void>;
+  /** Copies of both databases, as they were at the set, under names of their own; and a plan that is to replace them. */
+  target(name: string): Promise<{ plan: RestorePlan; options: ApplyOptions }>;
+  /** Every database of the server whose name starts so. */
+  databases(prefix: string): Promise<string[]>;
+  stop(): Promise<void>;
+}
+
+export async function startRestoreFixture(): Promise<RestoreFixture> {
+  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
+  const network = await startPostgresDemoNetwork();
+  const vault = createFolderVault(join(folder, 'vault'));
+  const keys = generateKeys();
+  const { identity, recipient } = await generateAgeIdentity();
+  await writeFile(join(folder, 'public-key.pem'), keys.publicKey);
+  await writeFile(join(folder, 'identity.txt'), identity);
+  const env = {
+    [SECRET_VARIABLE]: network.client.clientSecret,
+    LEDGERHOLD_DEMO_APP_URL: network.appUrl,
+    LEDGERHOLD_DEMO_PARTICIPANT_URL: network.participantUrl,
+  };
+  const fixture = {
+    yaml: renderDemoConfig(network, recipient),
+    env,
+    vault,
+    keys,
+    encryption: createAgeEncryption([recipient]),
+  };
+  const backup = async (slot: string) => void (await runBackupInProcess(fixture, slot));
+  await backup('first');
+  const admin = await connectPostgres(network.server.url('postgres'));
+  return {
+    folder,
+    network,
+    vault,
+    keys,
+    identity,
+    backup,
+    target: async (name) => {
+      for (const database of ['app', 'participant']) await admin.query(`CREATE DATABASE ${name}_${database}`);
+      const source = (component: string): PostgresSource => ({
+        url: network.server.url(component === 'participant' ? `${name}_participant` : `${name}_app`),
+      });
+      const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
+      const { manifest, proof } = await verifySetStructureAndLoad('validator-1', 1, prove);
+      const target = (component: string) => ({
+        server: formatServerAddress(source(component)),
+        database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
+      });
+      const plan = planRestore({
+        id: randomUUID(),
+        createdAt: Instant.parse(new Date().toISOString()),
+        vault: vault.url,
+        manifest,
+        accepted: [],
+        deployment: buildStopAndStartCommands(undefined),
+        protocol: splice,
+        artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
+        targets: {
+          identities: { how: 'for re-onboarding' },
+          'validator-app': target('validator-app'),
+          participant: target('participant'),
+        },
+        digest: sha256,
+      });
+      const options: ApplyOptions = {
+        ...prove,
+        environment: process.env,
+        decrypt: createAgeDecryption(identity),
+        source,
+        clock: { now: () => new Date() },
+        fencedBy: 'a test',
+      };
+      return { plan, options };
+    },
+    databases: async (prefix) => {
+      const { rows } = await admin.query<{ datname: string }>(
+        'SELECT datname FROM pg_database WHERE starts_with(datname, $1) ORDER BY datname',
+        [prefix],
+      );
+      return rows.map(({ datname }) => datname);
+    },
+    stop: async () => {
+      await admin.end();
+      await network.stop();
+      await rm(folder, { recursive: true });
+    },
+  };
+}
