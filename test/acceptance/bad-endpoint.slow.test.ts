@@ -67,7 +67,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
     before = after;
   }
 
-  test('each fault costs a set its identities alone, and is named', async () => {
+  test('each fault is reported by name, and the backup lacks only its identities', async () => {
     const runs: Promise<ProgramResult>[] = [];
     for (const [fault] of FAULTS) {
       const { result } = await failing(fault, fault);

@@ -92,7 +92,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
         }),
     });
 
-  test('in the right order are proven, with the positions that were read when they were recorded', async () => {
+  test('dumps in the right order verify, with the positions that were recorded', async () => {
     const set = (await backup('a', 'ordered')).sealManifest?.set ?? '';
     const report = await prove([set]);
     expect(report.sets).toMatchObject([{ set, status: 'proven', findings: [] }]);
@@ -128,7 +128,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     for await (const _ of readAllSetsOrThrow(vault, 'network-b')) throw new Error('a backup appeared');
   });
 
-  test('under a schema that is not known are sealed as unproven, and verify answers unknown', async () => {
+  test('dumps of an unknown schema are stored as unverified, and verify answers unknown', async () => {
     const admin = await connectPostgres(server.url('a_participant'));
     await admin.query('ALTER TABLE common_sequenced_events RENAME COLUMN ts TO time_stamp');
     try {

@@ -130,7 +130,7 @@ nodes:
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 130 } });
   });
 
-  test('has a history that is proven whole, with the evidence of every end', async () => {
+  test('the whole history verifies, with the nodes’ agreement on each run’s last block', async () => {
     expect(await cli('verify', '--all', '--deep')).toMatchObject({ exit: 0, code: 'PROVEN_DEEP' });
     const { json } = await runCli(['history', '--json'], { cwd });
     const files = json()['files'] as { start: { number: number }; end: { number: number } }[];

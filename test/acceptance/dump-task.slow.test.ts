@@ -170,7 +170,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('dumps into the vault, sealed, with positions, and leaves what it captured', async () => {
+  test('writes an encrypted dump to the vault, with its positions and result', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: 0 });
@@ -199,7 +199,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(first.program.exitCode).toBeNull();
   });
 
-  test('stops when the slot is no longer its own, and leaves neither dump nor result', async () => {
+  test('stops when another run takes over, and leaves no dump or result', async () => {
     const order = await claimed(orderAt('stale', slow));
     const { ended } = start(order);
     await untilBeating(order, 2);
@@ -238,7 +238,7 @@ describeWithPostgres('the program of the dump task', () => {
     ['a secret that is not there', { source: { urlSecretArn: `${SECRETS}none` } }, 'SecretUnavailable', 4],
     ['a database that is not there', { source: { url: 'postgres://u@127.0.0.1:9/none' } }, 'DatabaseUnavailable', 4],
     ['a database of another role', { source: { urlSecretArn: `${SECRETS}app` } }, 'WrongDatabase', 1],
-  ])('tells of %s by name, and ends as the table of exit codes has it', async (what, changes, name, exit) => {
+  ])('reports %s by name, with the documented exit code', async (what, changes, name, exit) => {
     const order = await claimed(orderAt(what.replaceAll(' ', '-'), changes));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: exit });
@@ -337,7 +337,7 @@ describeWithPostgres('the program of the dump task', () => {
       });
     }
 
-    test('two tasks and the identities become a set whose order and positions are proven, read again to its end', async () => {
+    test('two dump tasks and the identities form a backup that passes deep verification', async () => {
       const before = ecs.tasks().length;
       const state = await backup('set');
       expect(state).toMatchObject({ sealManifest: { verdict: 'proven' } });
@@ -354,7 +354,7 @@ describeWithPostgres('the program of the dump task', () => {
       expect(ecs.tasks()).toHaveLength(before + 2);
     });
 
-    test('a task that is killed ends the run by name, without a set', async () => {
+    test('a killed task fails the run with a named error, and no backup is stored', async () => {
       const ended = backup('killed-in-run').then(
         () => undefined,
         (error: unknown) => error,

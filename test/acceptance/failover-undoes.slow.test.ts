@@ -68,7 +68,7 @@ nodes:
     promisify(exec)(command, { env: { ...process.env, PGPASSWORD: network.server('sequencer').password } });
 
   test(
-    'so later plans choose no set that has them',
+    'later restore plans skip backups that contain the undone events',
     async () => {
       network.start();
       for (const node of ['sync', 'bank']) await backup(node);

@@ -82,7 +82,7 @@ nodes:
     tell(superuser(role), `ALTER SYSTEM SET synchronous_standby_names = '${names}'`, 'SELECT pg_reload_conf()');
 
   test(
-    'is told by doctor that its sequencer must wait for the standby, and what that costs',
+    'doctor says that the sequencer needs a synchronous standby, and what that costs',
     async () => {
       expect(await replication()).toEqual([
         expect.stringMatching(/^fail sync\/sequencer: it replicates asynchronously .*empty.* to sequencer_b\).*fork/),

@@ -90,7 +90,7 @@ nodes:
     );
   }
 
-  test('the participant alone: it comes back, with the app that was ahead of its set', async () => {
+  test('a lost participant is restored, together with an app that was ahead of its backup', async () => {
     await backup('bank');
     const all = ['restore', 'plan', '--lost', 'sync', 'bank', '--out', 'repaired'];
     expect(await cli(...all)).toMatchObject({ exit: 5, json: { code: 'REPAIR_NEEDED', folder: null } });
@@ -106,7 +106,7 @@ nodes:
     });
   });
 
-  test('the sequencer alone: all that had read more of it go back, to sets from before its own', async () => {
+  test('a lost sequencer is restored, and nodes that were ahead of it go back to earlier backups', async () => {
     await backup('sync');
     await backup('bank');
     // It is damaged, and still there.
@@ -118,7 +118,7 @@ nodes:
     });
   });
 
-  test('then the participant, whose newest set has events that this restore has undone', async () => {
+  test('then the participant is restored, though its newest backup has events that were undone', async () => {
     expect(kept).toHaveLength(4);
     expect(await cli('restore', 'remove', ...kept)).toMatchObject({ exit: 0 });
     expect(await disaster(['bank'], ['app', 'participant'])).toMatchObject({

@@ -40,7 +40,7 @@ function has(name: string): Sign {
   return (files, slot) => files.some((file) => file.includes(`runs/${slot}/`) && file.endsWith(`/${name}`));
 }
 
-describeWithPostgres('one slot', () => {
+describeWithPostgres('one scheduled time', () => {
   let fixture: CliFixture;
   let before: VaultState;
   let slow: string;
@@ -109,7 +109,7 @@ describeWithPostgres('one slot', () => {
     expect((await readAll(scratch)).filter(({ bytes }) => bytes.length > 0)).toEqual([]);
   }
 
-  test('run again is the same set, whatever reason is given', async () => {
+  test('a repeated run returns the same backup, whatever reason is given', async () => {
     const first = await backup('again');
     const second = await fixture.run(['backup', '--slot', 'again', '--reason', 'pre-upgrade']);
     expect(first.json).toMatchObject({ code: 'SEALED' });
@@ -123,7 +123,7 @@ describeWithPostgres('one slot', () => {
     await expectOneMoreSet();
   });
 
-  test('run by three at the same moment is one set; who comes too late says so with 0 or 4', async () => {
+  test('three simultaneous runs make one backup; the late ones exit with 0 or 4', async () => {
     const all = await Promise.all([1, 2, 3].map(() => backup('thrice')));
     const codes = all.map(({ status, json }) => `${status} ${json.code}`).sort();
     expect(codes.filter((code) => code === '0 SEALED')).toHaveLength(1);
@@ -131,7 +131,7 @@ describeWithPostgres('one slot', () => {
     await expectOneMoreSet();
   });
 
-  test.each(MOMENTS)('killed when it %s is taken over at once, and is one set', async (moment, sign) => {
+  test.each(MOMENTS)('a run killed when it %s is taken over at once, and gives one backup', async (moment, sign) => {
     const slot = await killedAt(moment, sign);
     await expectNothingLeft();
     expect((await fixture.run(['status'])).json).toMatchObject({ nodes: [{ running: [] }] });

@@ -96,7 +96,7 @@ nodes:
     expect(drill.stdout).toMatch(new RegExp(`PostgreSQL ${newest}\\.`));
   });
 
-  testIfMissed('are not said to be damaged by a machine that lacks their version', async () => {
+  testIfMissed('dumps are not reported as damaged on a machine that lacks their PostgreSQL version', async () => {
     const drill = await run(['drill', '--set', 'node-2/1'], bare());
     expect([drill.exit, drill.json()['outcome']]).toEqual([3, 'unknown']);
     expect(drill.stdout).toContain(`ledgerhold postgres install ${newest}`);

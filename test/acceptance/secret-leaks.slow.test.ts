@@ -153,7 +153,7 @@ describeWithPostgres('secrets', () => {
     });
   });
 
-  test('lie in clear with encryption: none, where looking finds them', async () => {
+  test('with encryption: none, the same search does find the secrets', async () => {
     const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
     const outcome = await fixture.run(['backup', '--config', await fixture.config('clear.yaml', yaml)], env);
     expect(outcome).toMatchObject({ status: 0, stderr: expect.stringContaining('encryption: none') });

@@ -20,7 +20,7 @@ describeWithTools('a stranger with standard tools and the format’s document', 
   });
   afterAll(() => fixture.stop());
 
-  test('checks signatures, chain and order, and restores a set', async () => {
+  test('checks signatures, chain and order, and restores a backup', async () => {
     for (const slot of ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z']) {
       expect(await fixture.run(['backup', '--slot', slot])).toMatchObject({ status: 0 });
     }

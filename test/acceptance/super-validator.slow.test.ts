@@ -56,20 +56,20 @@ nodes:
     return { exit, json: json() };
   };
 
-  test('is one proven set, with the identities of its nodes', async () => {
+  test('is backed up and verified, with the identities of its nodes', async () => {
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const deep = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(deep).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('comes back in a drill, and by a plan', async () => {
+  test('passes a restore test, and is restored from a plan', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
     const planned = await cli('restore', 'plan', '--out', 'plan.json');
     expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });
     expect(JSON.stringify(planned.json)).toContain('splice-sv');
   });
 
-  test('the identities of another one are not stored, and the set says so', async () => {
+  test('identities of another super validator are not stored, and the backup records that', async () => {
     const own = owner;
     owner = `PAR::other::1220${'cd'.repeat(32)}`;
     const { exit, json } = await cli('backup');

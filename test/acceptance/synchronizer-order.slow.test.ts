@@ -15,7 +15,7 @@ const TIMES = Math.ceil(Number(process.env['LEDGERHOLD_TIMES'] ?? 1));
 const PATIENCE = 120_000 * TIMES;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 
-describeWithPostgres('sets of a synchronizer at work, with a server for each role', () => {
+describeWithPostgres('backups of a busy synchronizer with one server per role', () => {
   let network: ToySynchronizer;
   let fixture: Omit<BackupFixture, 'vault'>;
 

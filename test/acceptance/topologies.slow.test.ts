@@ -68,14 +68,14 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     return { exit, json: json() };
   };
 
-  test('are proven, each app against its own participant', async () => {
+  test('backups verify, each app against its own participant', async () => {
     const { exit, json } = await cli('backup');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const proved = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(proved).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('a drill restores all of them, and finds the same', async () => {
+  test('a restore test restores all components, and finds the same positions', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 
@@ -92,7 +92,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect({ exit, json }).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
   });
 
-  test('a participant with the sequencer of another synchronizer is never proven, and not restored', async () => {
+  test('a participant paired with another synchronizer’s sequencer never verifies, and is not restored', async () => {
     expect(await cli('backup', '--config', 'mixed.yaml')).toMatchObject({ exit: 3, json: { verdict: 'unknown' } });
     const planned = await cli('restore', 'plan', '--config', 'mixed.yaml');
     expect(planned).toMatchObject({ exit: 5 });

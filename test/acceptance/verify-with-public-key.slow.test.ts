@@ -45,7 +45,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('proves every byte without a config, and is told the head', async () => {
+  test('verifies every byte without a config, and prints the newest manifest’s digest', async () => {
     expect(sets.map(({ state }) => state)).toEqual(['expired', 'expired', 'kept']);
     const { status, json } = await verify(...key);
     expect({ status, json }).toMatchObject({
@@ -56,7 +56,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     expect(await fixture.run(['verify', '--vault', url, ...key])).toMatchObject({ status: 0 });
   });
 
-  test('is told that an expired set has expired, and why', async () => {
+  test('an expired backup is reported as expired, with the reason', async () => {
     const { json } = await verify(...key);
     const reports = json['sets'] as { set: string; expired: boolean; status: string }[];
     expect(reports.map(({ expired, status }) => `${status} ${expired}`)).toEqual([
@@ -68,25 +68,25 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     expect(shown.stdout).toMatch(/state +expired: /);
   });
 
-  test('without a public key is told UNKNOWN, whatever key lies in the vault', async () => {
+  test('without a public key the result is UNKNOWN, even if the vault contains a key', async () => {
     expect(await verify()).toMatchObject({ status: 3, json: { ok: false, code: 'UNKNOWN' } });
   });
 
-  test('with somebody else’s public key is not told that all is well', async () => {
+  test('verification does not pass with someone else’s public key', async () => {
     await writeFile(path('other.pem'), await generateSigningKeyFile(path('other-key.pem')));
     const { status, json } = await verify('--public-key', 'other.pem');
     expect([1, 3]).toContain(status);
     expect(json.ok).toBe(false);
   });
 
-  test('with --quick is told that only the structure holds', async () => {
+  test('--quick reports that only the structure was checked', async () => {
     expect(await verify('--quick', ...key)).toMatchObject({ status: 0, json: { code: 'STRUCTURE_ONLY' } });
     const { stdout } = await runCli(['verify', '--quick', '--vault', './vault', ...key], { cwd: fixture.folder });
     expect(stdout).toMatch(/^STRUCTURE_ONLY: 1 of 1 backup /m);
     expect(stdout).not.toMatch(/proven/i);
   });
 
-  test('with --deep and no identity is not told that the positions hold', async () => {
+  test('--deep without a decryption key does not claim that the positions were checked', async () => {
     expect((await verify('--deep', ...key)).status).not.toBe(0);
     expect(await verify('--deep', '--identity', 'identity.txt', ...key)).toMatchObject({
       status: 0,
@@ -125,7 +125,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     expect(result).toMatchObject({ status, json: { ok: false, error: { name, remedy: expect.stringMatching(/\w/) } } });
   });
 
-  test.each(['./nowhere', './vault/keys'])('finds nothing proved in %s, which is no vault', async (vault) => {
+  test.each(['./nowhere', './vault/keys'])('does not pass %s, which is not a vault', async (vault) => {
     const result = await fixture.run(['verify', '--all', '--vault', vault, ...key]);
     expect([1, 3]).toContain(result.status);
   });

@@ -26,7 +26,7 @@ const byName = (fake: { readonly executions: unknown }, id: string) => {
   return found;
 };
 
-test('an execution is named by its node, slot and moment, in what Step Functions allows', () => {
+test('an execution’s name has the node, scheduled time and start time, within the limits of Step Functions', () => {
   const now = new Date('2026-11-21T10:00:00.500Z');
   const name = buildExecutionName('validator-1', '2026-11-21T09:00:00Z', now);
   expect(name).toMatch(/^validator-1-2026-11-21T090000Z-[0-9a-z]+$/);
@@ -35,7 +35,7 @@ test('an execution is named by its node, slot and moment, in what Step Functions
   expect(longest).toMatch(/^[\w.-]{1,80}$/);
 });
 
-test('a holder is told to be an execution by its ARN alone', () => {
+test('a lease holder is recognized as an execution by its ARN', () => {
   expect(isExecutionArn('arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-a_Backup:x')).toBe(true);
   expect(isExecutionArn('arn:aws-us-gov:states:us-gov-west-1:111111111111:execution:m:x')).toBe(true);
   expect(isExecutionArn('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);
@@ -94,7 +94,7 @@ describe('executions', () => {
     expect([...(await fake.ours.listRunning())].sort()).toEqual(ids.filter((_, index) => index !== 2));
   });
 
-  test('tell the states they have entered since, oldest first, with the component that a capture is of', async () => {
+  test('reports the states entered since the last call, oldest first, with their component', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     const execution = byName(fake, id);
@@ -134,7 +134,7 @@ describe('executions', () => {
 });
 
 describe('a redrive', () => {
-  test('of a run whose slot was taken over stops at its next effect, and nothing of it is ever cited', async () => {
+  test('an execution whose run was taken over stops before its next write, and no manifest refers to its files', async () => {
     await using fake = await opened();
     const fixture = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     const slot = '2026-11-01T00:00:00Z';

@@ -18,7 +18,7 @@ test.each<[KeyState, string | undefined]>([
   kms.restore();
 });
 
-describe('a key that only sets name', () => {
+describe('a key that only old backups use', () => {
   const refused = (name: string) => Object.assign(new Error('refused'), { name });
 
   test('is looked at in its own Region', async () => {

@@ -207,7 +207,7 @@ describe('createKmsEncryption', () => {
     }
   });
 
-  test('a file of another node is told before its key is asked for', async () => {
+  test('another node’s file is rejected before its key is requested', async () => {
     const { client, mock } = fakeKms();
     const sealed = await seal(client, createSampleBytes(9));
     const opened = collect(
@@ -222,7 +222,7 @@ describe('createKmsEncryption', () => {
     ['NotFoundException', 'KmsKeyUnusable', 'usage'],
     ['ThrottlingException', 'KmsUnavailable', 'external'],
     ['TimeoutError', 'KmsUnavailable', 'external'],
-  ])('%s while sealing is %s', async (awsName, name, kind) => {
+  ])('%s while encrypting is %s', async (awsName, name, kind) => {
     const { client, mock } = fakeKms();
     mock.on(GenerateDataKeyCommand).rejects(awsError(awsName));
     const error = await captureRejection(seal(client, Buffer.from('sentinel')));

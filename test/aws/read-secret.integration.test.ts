@@ -30,7 +30,7 @@ describe('readSecretValue', () => {
     await expect(readSecretValue('empty', client)).rejects.toThrow('empty holds no text');
   });
 
-  test('that is refused tells that a key of one’s own has to be opened too', async () => {
+  test('a denied read says that a customer-managed key also needs a grant', async () => {
     const message = 'Access to KMS is not allowed';
     const refused = new SecretsManagerServiceException({
       name: 'AccessDeniedException',

@@ -65,7 +65,7 @@ describe('what the program says', () => {
     expect(code).toBe(2);
   });
 
-  test('a reader that leaves early changes neither the end nor what is said of it', async () => {
+  test('closing the output pipe early changes neither the exit code nor the error message', async () => {
     const { child, ended } = start(['plan', '--json', '--config', WRONG]);
     child.stdout.once('data', () => child.stdout.destroy());
     const [errorOutput, code] = await Promise.all([text(child.stderr), ended]);

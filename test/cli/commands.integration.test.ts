@@ -9,7 +9,7 @@ import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../supp
 
 const now = new Date('2026-11-02T10:00:00Z');
 
-describe('the verbs that read a vault', () => {
+describe('the commands that read a vault', () => {
   let cwd = '';
   const cli = (...args: string[]) =>
     runCli([...args, '--json'], { cwd, env: { URL: 'postgres://u@h/d' }, now: () => now });
@@ -29,7 +29,7 @@ describe('the verbs that read a vault', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('sets lists them oldest first, also by address alone', async () => {
+  test('`sets` lists backups oldest first, also with only the vault’s address', async () => {
     const { exit, json } = await cli('sets', '--vault', './vault');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -42,7 +42,7 @@ describe('the verbs that read a vault', () => {
     expect((await cli('sets')).stdout).toBe((await cli('sets', '--vault', `file://${cwd}/vault`)).stdout);
   });
 
-  test.each(['latest', '2', 'toy-1/2', '2026-11-02T08:00:00Z'])('show finds a set by %s', async (name) => {
+  test.each(['latest', '2', 'toy-1/2', '2026-11-02T08:00:00Z'])('show finds a backup by %s', async (name) => {
     const { exit, json } = await cli('show', name, '--vault', './vault');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -52,7 +52,7 @@ describe('the verbs that read a vault', () => {
     });
   });
 
-  test('sets and show hold the signatures against a key that is given', async () => {
+  test('`sets` and `show` check signatures against a given key', async () => {
     for (const args of [['sets'], ['show', 'latest']]) {
       const own = await cli(...args, '--vault', './vault', '--public-key', 'own.pem');
       expect(own.exit).toBe(0);
@@ -63,13 +63,13 @@ describe('the verbs that read a vault', () => {
     }
   });
 
-  test('show of a set that is not there ends with 2 and lists what is', async () => {
+  test('`show` of a missing backup exits with 2 and lists the existing ones', async () => {
     const { exit, json } = await cli('show', '7', '--vault', './vault');
     expect(exit).toBe(2);
     expect(json()).toMatchObject({ code: 'NO_SUCH_SET', error: { remedy: expect.stringContaining('toy-1/2') } });
   });
 
-  test('status tells the age of each component’s state, and that the next set is due', async () => {
+  test('status shows each component’s age, and that the next backup is due', async () => {
     const { exit, json } = await cli('status');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -80,7 +80,7 @@ describe('the verbs that read a vault', () => {
     expect(later.json()).toMatchObject({ code: 'OVERDUE' });
   });
 
-  test('status tells a run that goes on and one that failed', async () => {
+  test('status shows a running and a failed run', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
     const fixture = { vault, keys: generateKeys(), now: () => now };
     await createToySteps(fixture, buildToyRun('2026-11-02T09:59:00Z')).claim();
@@ -89,7 +89,7 @@ describe('the verbs that read a vault', () => {
     await rm(join(cwd, 'vault', getLeaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));
   });
 
-  test('plan tells waves, calls and what retention would do, and writes nothing', async () => {
+  test('plan shows the stages, the calls and what retention would do, and writes nothing', async () => {
     const before = await readFile(join(cwd, 'vault/format.json'));
     const { exit, json } = await cli('plan');
     expect(exit).toBe(0);

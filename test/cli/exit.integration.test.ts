@@ -9,7 +9,7 @@ import { runCli } from '../support/cli/cli.ts';
 test.each([
   [3_000, 1],
   [0, 0],
-])('who has pressed Ctrl-C is told, once, when it takes long: of an end %i ms later %i times', async (ms, times) => {
+])('after Ctrl-C, a slow exit is announced once (exit after %i ms, %i messages)', async (ms, times) => {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-ending-'));
   const config = join(cwd, 'ledgerhold.yaml');
   // Nothing can break off the opening of a pipe that nobody writes to.

@@ -132,12 +132,12 @@ describe('damage in a vault is a violation', () => {
       cpSync(at(`${DRILLS}/${name}`), at(`${DRILLS}/${name.replace('00000001', '00000002')}`));
   }
 
-  test('a drill record that is copied to a later number', async () => {
+  test('a restore test record that is copied to a later number', async () => {
     copyFirstDrillToSecond();
     expect(await verify()).toMatchObject({ exit: 1, stdout: expect.stringContaining('is a copy of') });
   });
 
-  test('an earlier drill record that is removed', async () => {
+  test('an earlier restore test record that is removed', async () => {
     copyFirstDrillToSecond();
     rmSync(at(`${DRILLS}/00000001.json`));
     const { exit, stdout } = await verify();

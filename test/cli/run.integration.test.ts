@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => rm(cwd, { recursive: true, force: true }));
 
 describe('the command line', () => {
-  test('--help lists the verbs and ends with the exit codes', async () => {
+  test('--help lists the commands and ends with the exit codes', async () => {
     const { exit, stdout, stderr } = await runCli(['--help'], { cwd });
     expect(exit).toBe(0);
     expect(stdout).toContain('backup');
@@ -21,7 +21,7 @@ describe('the command line', () => {
     expect(stderr).toBe('');
   });
 
-  test.each([[['backup', '--help']], [['help', 'backup']]])('%j shows the options of the verb', async (args) => {
+  test.each([[['backup', '--help']], [['help', 'backup']]])('%j shows the options of the command', async (args) => {
     const { exit, stdout } = await runCli(args, { cwd });
     expect(exit).toBe(0);
     expect(stdout).toContain('--slot');
@@ -75,7 +75,7 @@ describe('the command line', () => {
     expect(error.problems).toContainEqual(expect.objectContaining({ path: 'vault.folder', line: 2, column: 18 }));
   });
 
-  test('global options may come before or after the verb', async () => {
+  test('global options may come before or after the command', async () => {
     const before = await runCli(['--json', 'sets', '--vault', './none'], { cwd });
     const after = await runCli(['sets', '--vault', './none', '--json'], { cwd });
     expect(before.json()).toMatchObject({ ok: true, code: 'NO_SETS', sets: [] });

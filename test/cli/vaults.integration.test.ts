@@ -60,7 +60,7 @@ test.each(['nas', 'nas/vault'])(
 );
 
 describeWithMount('a vault on a disk of its own', () => {
-  test('does not begin anew below the mount point while the disk is not mounted, unless told to', async () => {
+  test('does not create a new vault under an unmounted mount point, unless asked to', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
     try {

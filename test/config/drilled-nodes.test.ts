@@ -33,7 +33,7 @@ const drilled = (drills: object) =>
     }),
   ).map(({ node: name, restores }) => [name, restores]);
 
-test('AWS drills nodes with databases in RDS', () => {
+test('AWS runs restore tests for nodes with databases in RDS', () => {
   expect(drilled({})).toEqual([['in-rds', true]]);
 });
 

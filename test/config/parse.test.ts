@@ -83,7 +83,7 @@ describe('a config that is not valid', () => {
       'vault.s3.account',
       undefined,
     ],
-  ])('%s is told with its line, path and nearest valid word', (_what, from, to, path, nearest) => {
+  ])('%s is reported with its line, path and nearest valid word', (_what, from, to, path, nearest) => {
     const text = changed(splice, from, to);
     const problem = problemsOf(text).find((each) => each.path === path);
     expect(problem).toMatchObject({ file: 'ledgerhold.yaml', path });
@@ -91,7 +91,7 @@ describe('a config that is not valid', () => {
     expect(problem?.nearest).toBe(nearest);
   });
 
-  test('is told with all of its problems at once, in the order of the file', () => {
+  test('all problems are reported at once, in file order', () => {
     const text = changed(changed(splice, 'network:', 'netwrok:'), 'protocol: splice', 'protocol: corda');
     expect(problemsOf(text).map(({ path }) => path)).toEqual(['network', 'netwrok', 'nodes[0].protocol']);
   });
@@ -196,7 +196,7 @@ describe('a config that is not valid', () => {
     ['a key twice', 'network: a\nnetwork: b'],
     ['nothing', ''],
     ['an alias without an anchor', 'network: *gone'],
-  ])('%s is told with a place', (_what, text) => {
+  ])('%s is reported with its position', (_what, text) => {
     expect(problemsOf(text)[0]?.line).toBeGreaterThan(0);
   });
 });

@@ -53,7 +53,7 @@ describe('a config is read as', () => {
   });
 });
 
-describe('one problem is told, with its place and what to write, of', () => {
+describe('one problem is reported, with its position and a fix, for', () => {
   test('a typographic quote', () => {
     expect(problemsOf(text.replace('acme', '“acme”'))).toMatchObject([
       { line: 2, column: 10, message: expect.stringMatching(/typographic quote.*write "/) },

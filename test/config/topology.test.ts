@@ -82,7 +82,7 @@ test.each([
     'cantonbft: { rds: a }',
     ['cantonbft: no sequencer is in this node, so no backup can verify that they are consistent.'],
   ],
-])('%s: the warnings say what no set can prove', (components, warnings) => {
+])('%s: warnings say what a backup cannot verify', (components, warnings) => {
   const node = parsed(components);
   if (node === undefined || !isSetNode(node)) throw new Error('no node');
   expect(getTopologyWarnings(getComponents(node, []), canton)).toEqual(warnings);

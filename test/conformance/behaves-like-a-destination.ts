@@ -107,7 +107,7 @@ function testNoOverwrite(the: () => DestinationUnderTest): void {
     expect(await the().held('twice')).toEqual(toBytes('once'));
   });
 
-  test('what lies there with other bytes stays, and is never called the same or written', async () => {
+  test('an existing object with other bytes is kept, and is not reported as equal or written', async () => {
     await the().plant('planted', toBytes('theirs'));
     const outcome = await put(the(), 'planted', toBytes('ours')).then(
       (stored) => stored.outcome,

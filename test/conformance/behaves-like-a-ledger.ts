@@ -22,13 +22,13 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       );
     });
 
-    test('people and receipts are told who is asked for a component', () => {
+    test('each component’s source has a description for users and receipts', () => {
       for (const { source, call } of ledger.fetched?.(parseSampleNode()) ?? []) {
         for (const text of [source.kind, source.at, call]) expect(text).not.toBe('');
       }
     });
 
-    test('a Lambda finds the function for each component that it is told to capture', () => {
+    test('a Lambda finds the backup function for each of its components', () => {
       const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
       for (const { component, onAws } of ledger.fetched?.({ ...parseSampleNode(), vpc }) ?? []) {
         if (!('fetched' in onAws)) continue;

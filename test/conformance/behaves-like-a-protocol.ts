@@ -41,7 +41,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(new Set(questions).size).toBe(questions.length);
     });
 
-    test('a person is told how old a set may be, what a restore loses and what to do after it', () => {
+    test('describes the maximum backup age, what a restore loses and the steps after it', () => {
       const { maxAgeDays, maxAgeReason, loses, after } = protocol.restore;
       expect(maxAgeDays).toBeGreaterThan(0);
       expect(protocol.everyHours).toBeGreaterThan(0);

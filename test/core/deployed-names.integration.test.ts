@@ -86,7 +86,7 @@ describe('two things that are deployed never have one name', () => {
     );
   });
 
-  test('as roles, which IAM does not tell apart by capital letters', () => {
+  test('role names stay distinct although IAM ignores case', () => {
     haveNamesOfTheirOwn(
       called('filler', placed, (parts) => getSecondVaultRoleName(...parts).toLowerCase()),
       called('teller', placed, (parts) => getSnapshotSharingRoleName(...parts).toLowerCase()),

@@ -26,7 +26,7 @@ describe('an error that is defined', () => {
     expect(new OfDisk().message).toBe('the disk undefined is full');
   });
 
-  test('is told apart by its class, which has the name too', () => {
+  test('an error is recognized by its class, which has the same name', () => {
     const error: unknown = new OfDisk('/dev/sda');
     expect(error).toBeInstanceOf(LedgerholdError);
     expect(error).toBeInstanceOf(OfDisk);

@@ -91,7 +91,7 @@ describe('what is remembered', () => {
 describe('two members', () => {
   const compare = (theirs: ManifestLog[], ours: ManifestLog[]) => compareManifestLogs('there', theirs, ours);
 
-  test('that have the same have nothing to tell; one that is behind is told, whichever it is', () => {
+  test('equal members report nothing, and whichever is behind is reported', () => {
     expect(compare([trail(seals(5))], [trail(seals(5))])).toEqual([]);
     expect(compare([trail(seals(3))], [trail(seals(5))])).toMatchObject([{ level: 'note', code: 'HISTORY_LAGS' }]);
     expect(compare([trail(seals(5))], [trail(seals(3))])[0]?.text).toContain('this vault is behind');
@@ -99,7 +99,7 @@ describe('two members', () => {
     expect(compare([trail(seals(3))], [])).toMatchObject([{ level: 'note', code: 'HISTORY_LAGS' }]);
   });
 
-  test('that were told different stories find the first manifest that differs', () => {
+  test('members with different histories find the first manifest that differs', () => {
     for (const [there, here] of [
       [5, 5],
       [4, 9],
@@ -120,7 +120,7 @@ describe('two members', () => {
     expect(compare([far], [trail(seals(201))])).toMatchObject([{ code: 'HISTORY_LAGS' }]);
   });
 
-  test('do not see each other’s sets', () => {
+  test('members do not see each other’s backups', () => {
     expect(compare([trail(seals(2), 'toy-1', 'sets')], [trail(seals(2, { turn: 1 }), 'toy-1', 'sets')])).toEqual([]);
   });
 });

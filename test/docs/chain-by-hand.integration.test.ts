@@ -41,7 +41,7 @@ async function copyIn(folder: string): Promise<string> {
 }
 
 describe('what the documents say to do by hand', () => {
-  test('proves a member’s copy with openssl and sha256sum, and finds a changed file, record and manifest', async () => {
+  test('verifies a member’s copy with openssl and sha256sum, and finds a changed file, record and manifest', async () => {
     await using it = await delivered();
     const copy = await copyIn(join(it.cwd, 'bank-b'));
     const check = (key = join(it.cwd, 'public-key.pem')) =>

@@ -31,7 +31,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(await fixture.lacking(member)).toEqual([]);
   };
 
-  test('an execution of its state machine checks who is new and fills its bucket, which proves itself', async () => {
+  test('the state machine checks new members and fills their buckets, which then verify', async () => {
     await fixture.join('bank-a');
     expect(await fixture.lacking('bank-a')).not.toEqual([]);
     expect(await fixture.deliver()).toEqual({ status: 'SUCCEEDED' });
@@ -57,7 +57,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect((await fixture.starts()).length).toBeGreaterThan(before);
   });
 
-  test('a seal starts it: the deployed workflow of the chain exports from a node, and the member has it', async () => {
+  test('a finished chain backup on AWS starts the delivery, and the member receives it', async () => {
     await joined('bank-c');
     expect(await seal()).toEqual({ status: 'SUCCEEDED' });
     await pollUntilDefined(() => isWhole('bank-c'), 'a delivery after a seal', 200);
@@ -65,7 +65,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(await verified('bank-c')).toMatchObject({ status: 0, json: { ok: true } });
   });
 
-  test('who was switched off, or suspended, gets what was sealed meanwhile once it is back, and nothing before', async () => {
+  test('a disabled or suspended member gets the missed backups only once it is back', async () => {
     await joined('bank-d');
     await joined('bank-e');
     await fixture.act('bank-d', { what: 'set', environmentBackupTarget: false });
@@ -80,7 +80,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     for (const member of ['bank-d', 'bank-e']) expect(await fixture.lacking(member)).toEqual([]);
   });
 
-  test('a bucket without the policy that members are told to have gets no file, and is told what it allows', async () => {
+  test('a bucket without the required policy gets no files, and the error says what it allows', async () => {
     await fixture.join('bank-f', { policy: false });
     expect(await fixture.deliver()).toEqual({ status: 'SUCCEEDED' });
     const { state, check } = (await fixture.member('bank-f')) ?? {};

@@ -81,7 +81,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     return { status: answer.statusCode, text: Buffer.concat(await Array.fromAsync(answer)).toString() };
   };
 
-  test('a member registers as the principal that AWS attests, and that lies in the vault', async () => {
+  test('a member is registered in the vault as the principal that AWS authenticated', async () => {
     const ann = await user('ann', ['members/*']);
     const put = await call(ann, 'PUT', '/members/bank-a/destination', BUCKET);
     const by = `arn:aws:iam::${ACCOUNT}:user/ann`;
@@ -110,7 +110,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     expect(await call(bob, 'GET', '/members/bank-b')).toMatchObject(refused);
   });
 
-  test('the operator sets a chain’s backup, and a principal that IAM does not let comes to no Lambda', async () => {
+  test('the operator configures a chain’s backup, and a principal that IAM denies reaches no Lambda', async () => {
     const eve = await user('eve', ['members/*']);
     const olga = await user('olga', ['nodes/*']);
     const set = await call(olga, 'PATCH', '/nodes/consortium/backup', { enabled: true });

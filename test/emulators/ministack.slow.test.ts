@@ -32,7 +32,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     await network?.[Symbol.asyncDispose]();
   });
 
-  test('a run by its ARN snapshots the databases in order and seals a set, which anybody proves offline', async () => {
+  test('a run snapshots the databases in order and stores a backup that verifies offline', async () => {
     expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     const { DBSnapshots = [] } = await network.rds.send(new DescribeDBSnapshotsCommand({ SnapshotType: 'manual' }));
     expect(DBSnapshots.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier).toSorted()).toEqual([
@@ -43,7 +43,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await verifyFolderCopy(network)).toMatchObject({ status: 0, json: { ok: true } });
   });
 
-  test('the same slot again changes nothing, nor does retention', async () => {
+  test('a second run for the same scheduled time changes nothing, nor does retention', async () => {
     const before = await listVaultKeys(network);
     expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     expect(await network.retain()).toMatchObject({ status: 'SUCCEEDED' });
@@ -65,7 +65,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await network.run({ run: buildRunRequest(slot) })).toMatchObject({ status: 'SUCCEEDED' });
   });
 
-  test('a slot that is no slot, such as the placeholder that a scheduler did not fill in, starts nothing', async () => {
+  test('an invalid scheduled time, such as an unfilled placeholder, starts nothing', async () => {
     const before = await listVaultKeys(network);
     const ended = await network.run({ run: { ...buildRunRequest('any'), slot: '<aws.scheduler.scheduled-time>' } });
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotASlot' });

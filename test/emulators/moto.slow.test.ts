@@ -104,7 +104,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     await moto?.[Symbol.asyncDispose]();
   });
 
-  test('captures wave after wave, waits between polls, and seals', async () => {
+  test('backs up stage by stage, waits between polls, and writes the manifest', async () => {
     const { functions, names, calls } = steps();
     moto.become(functions);
     expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
@@ -140,7 +140,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     ]);
   });
 
-  test('never tries again what cannot heal: it tells why, and ends with that very error', async () => {
+  test('does not retry a permanent error, records it, and fails with it', async () => {
     const { functions, names, calls } = steps((call) => {
       if (call === 'startCapture mediator') throw new NotInLambda('no Lambda can dump it', 'Dump it elsewhere.');
     });
@@ -153,7 +153,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(calls.at(-1)?.input).toMatchObject({ fence: 1, failure: { Error: 'NotInLambda' } });
   });
 
-  test('ends with the first error even if the failure itself cannot be told', async () => {
+  test('fails with the first error even if recording the failure fails too', async () => {
     const { functions } = steps((call) => {
       if (call === 'planWaves') throw new NotInLambda('first', '');
       if (call === 'failRun') throw new NotInLambda('second', '');
@@ -163,7 +163,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotInLambda', cause: expect.stringContaining('first') });
   });
 
-  test('does nothing for a slot that is sealed', async () => {
+  test('does nothing if the scheduled time already has a backup', async () => {
     const { functions, names } = steps();
     moto.become({
       ...functions,
@@ -173,7 +173,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(names()).toEqual([]);
   });
 
-  test('gives up on a task that answers too late, here after a second, and tells why', async () => {
+  test('times out a slow task, and records why', async () => {
     const { functions, names, calls } = steps((call) => (call === 'sealManifest' ? pause(4) : undefined));
     moto.become(functions);
     const machine = definition();

@@ -66,7 +66,7 @@ describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decide
     await master?.[Symbol.asyncDispose]();
   });
 
-  test('gives its keys to the deployed workflow: into a proven set, and into its secret', async () => {
+  test('the deployed workflow stores the node’s keys in a verified backup and in its secret', async () => {
     expect(await network.run({ run: runAt('2026-11-24T16:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
     expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true } });
     const kept = await secrets.send(new GetSecretValueCommand({ SecretId: 'ledgerhold/acme/master/keys' }));

@@ -36,7 +36,7 @@ describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a s
     return [...StackSummaries.filter(({ StackStatus }) => StackStatus !== 'DELETE_COMPLETE'), ...Buckets];
   };
 
-  test('which tells of each claim whether it holds, and leaves nothing', async () => {
+  test('reports whether each claim is true, and leaves nothing behind', async () => {
     const { stdout, stderr } = await run(HERE);
     expect(stderr).toBe('');
     expect(stdout).toContain('as assumed  a delivery copies a file into a bucket');

@@ -61,7 +61,7 @@ describe('the CLI’s bundle', () => {
   });
 
   // The time itself is measured by `npm run bench -- help`; a test of milliseconds would fail on a busy machine.
-  test('loads little before it knows its verb', () => {
+  test('loads few modules before it knows the command', () => {
     const entry = Object.keys(outputs).find((path) => path.endsWith('/ledgerhold.js')) ?? '';
     const loaded = new Set([entry]);
     for (const path of loaded) {

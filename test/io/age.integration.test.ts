@@ -71,7 +71,7 @@ describe('age encryption', () => {
     expect(one.subarray(-1016).equals(two.subarray(-1016))).toBe(false);
   });
 
-  test('an identity that is not of a recipient is told from damage', async () => {
+  test('a wrong decryption key is distinguished from a damaged file', async () => {
     const opened = collect(
       createAgeDecryption(other.identity)(splitIntoChunks(await encrypt(createSampleBytes(5)), 9)),
     );

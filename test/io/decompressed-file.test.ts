@@ -103,7 +103,7 @@ describe('a file', () => {
   test.each([
     ['is not there', () => join(dir, 'none')],
     ['is a folder', () => dir],
-  ])('that %s is told by its name', async (_what, name) => {
+  ])('a file that %s is reported by its name', async (_what, name) => {
     await expect(openDecompressed(name())).rejects.toThrow(FileUnreadable);
     await expect(openDecompressed(name())).rejects.toThrow(name());
   });

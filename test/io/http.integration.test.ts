@@ -170,7 +170,7 @@ describe('a host that does not answer as it should', () => {
     expect(await failure(server.origin)).toMatchObject({ name: 'HostUnreachable' });
   });
 
-  test('is unreachable if it does not speak HTTP, and what it said is not told', async () => {
+  test('a server that does not speak HTTP is unreachable, and its output is not printed', async () => {
     await using server = await serveTcp((socket) => socket.end(`SSH-2.0-${SENTINEL}\r\n`));
     expect(await failure(`http://127.0.0.1:${server.port}/`)).toMatchObject({ name: 'HostUnreachable' });
   });

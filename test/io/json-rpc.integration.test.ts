@@ -44,12 +44,12 @@ describe('calls over JSON-RPC', () => {
     ]);
   });
 
-  test('are told apart by id, whatever comes in which order; one that is left out is left open', async () => {
+  test('responses are matched by id in any order, and a missing one stays unanswered', async () => {
     const batch = await asked(3, (body) => [...list(body).slice(1).map(echo).reverse(), { id: 99_999, result: 'old' }]);
     expect(outcomesOf(batch)).toEqual([undefined, { result: 'm1' }, { result: 'm2' }]);
   });
 
-  test('are told apart also by who makes text of the id', async () => {
+  test('responses are matched even if the server returns ids as strings', async () => {
     const batch = await asked(2, (body) => list(body).map((one) => ({ ...echo(one), id: String(one.id) })));
     expect(outcomesOf(batch)).toEqual([{ result: 'm0' }, { result: 'm1' }]);
   });

@@ -40,7 +40,7 @@ describe('a large pipe', () => {
     for await (const piece of pipe.chunks) expect(piece).toBeUndefined();
   });
 
-  test('that is closed early tells the writer', async () => {
+  test('closing the pipe early notifies the writer', async () => {
     const { pipe, ended } = await writer(counting(50_000_000));
     for await (const piece of pipe.chunks) {
       expect(piece.length).toBeGreaterThan(0);

@@ -108,7 +108,7 @@ describe('client credentials', () => {
     expect(server.asked).toHaveLength(2);
   });
 
-  test('give a fresh token each time if its end is not told', async () => {
+  test('a token without an expiry time is fetched anew each time', async () => {
     await using server = await tokenServer(token('one'), token('two'));
     const bearer = createTokenProvider(server.auth, API, server.http, () => new Date());
     expect([await bearer(), await bearer()]).toEqual(['one', 'two']);

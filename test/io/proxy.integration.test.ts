@@ -31,7 +31,7 @@ describe('the environment', () => {
     expect(chooseProxyFor(none, url)).toBe(by);
   });
 
-  test('small letters go before capitals, an empty variable is none, and no login is told', () => {
+  test('lowercase proxy variables win, empty ones are ignored, and credentials are not printed', () => {
     const env = { https_proxy: `http://${LOGIN}@small:1`, HTTPS_PROXY: 'http://capital:2' };
     expect(chooseProxyFor('', 'https://example.com', env)).toBe(' through the proxy small:1');
     expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();

@@ -119,7 +119,7 @@ describe('the log of a step', () => {
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('tells a failure with its remedy, and the execution that holds a slot', async () => {
+  test('logs a failure with its remedy, and the execution that holds the lease', async () => {
     const claim = defineStep({
       ...capture,
       name: 'claim',
@@ -139,14 +139,14 @@ describe('the log of a step', () => {
     ]);
   });
 
-  test('tells of an error that is not ours its name alone, since it may quote what it was given', async () => {
+  test('logs only the name of a third-party error, since its message may quote the input', async () => {
     const handler = serve(capture, async () => JSON.parse('{ "key": sentinel }') as never, Object, {});
     await expect(handler(event)).rejects.toThrow(SyntaxError);
     expect(lines().at(-1)).toMatchObject({ message: 'failed', failure: { name: 'SyntaxError' } });
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('tells of an input that is refused nothing but that it was', async () => {
+  test('logs that an input was rejected, without its content', async () => {
     const handler = serve(capture, async () => ({ ended: true, handle: '' }), Object, {});
     await expect(handler({ ticket: { ...ticket, node: 7 }, handle: 'sentinel' })).rejects.toThrow('cannot use');
     expect(lines()).toEqual([

@@ -137,7 +137,7 @@ describe('a node in a private network', () => {
     expect(own && schedulesOf(own)).toHaveLength(1);
   });
 
-  test('is captured from inside it; claiming, sealing and telling stay outside', () => {
+  test('only the dump steps run inside the VPC', () => {
     const inside = Object.entries(own?.findResources('AWS::Lambda::Function') ?? {}).filter(
       ([, { Properties }]) => Properties.VpcConfig !== undefined,
     );
@@ -150,7 +150,7 @@ describe('a node in a private network', () => {
     }
   });
 
-  test('has its identities sealed with the network’s one key, which the watchdog looks at', () => {
+  test('identities are encrypted with the network’s key, which the watchdog checks', () => {
     const auth = { tokenUrl: 'https://a.example.com', clientId: 'c', audience: 'b' };
     const clientSecret = { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:c-AbCdEf' };
     const identities = { url: 'https://v.example.com', auth: { ...auth, clientSecret } };
@@ -167,7 +167,7 @@ describe('a node in a private network', () => {
     ]);
   });
 
-  test('tells which endpoints its captures need', () => {
+  test('lists the VPC endpoints that its backups need', () => {
     expect(JSON.stringify(own?.findOutputs('*'))).toContain('com.amazonaws.eu-central-1.secretsmanager');
   });
 });
@@ -228,7 +228,7 @@ describe('the quota of snapshots', () => {
     ]);
   });
 
-  test('is said to be too small before anything is deployed, with the day and what to change', () => {
+  test('a snapshot quota that is too small is reported before deployment, with the day and a fix', () => {
     expect(synthesize(many, { retention: { keepLast: 60 } })).toEqual([
       expect.stringMatching(/^aws:cdk:warning from day 2 on every run fails.*retention: { keepLast: 3, daily: 2 }/),
     ]);

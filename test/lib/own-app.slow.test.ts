@@ -38,7 +38,7 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
-test('an app is warned of each part that it lacks, and its drills start at different times', () => {
+test('an app is warned of each part that it lacks, and its restore tests start at different times', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);

@@ -219,7 +219,7 @@ describe('files and folders', () => {
     expect(await Promise.all(modes)).toEqual([0o700, 0o700, 0o700, 0o700, 0o600]);
   });
 
-  test('unfinished ones are swept once they are old, and the writer of a swept one is told', async () => {
+  test('old unfinished files are removed, and their writer gets an error', async () => {
     const vault = createFolderVault(root);
     async function* swept(): AsyncGenerator<Uint8Array> {
       yield hello;

@@ -23,7 +23,7 @@ test('a disk that can hold a vault is left as it was, whether the vault is there
   expect(await readdir(join(home, 'vault/.ledgerhold-tmp'))).toEqual([]);
 });
 
-test('a file, and a link to a disk that is not mounted, are told as what they are', async () => {
+test('a file, and a link to an unmounted disk, each get their own error', async () => {
   await writeFile(join(home, 'file'), '');
   await symlink(join(home, 'unmounted/disk'), join(home, 'link'));
   await expect(assertFileSystemSupportsVault(join(home, 'file/vault'))).rejects.toThrow(

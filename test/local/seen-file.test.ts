@@ -34,7 +34,7 @@ const seen = (node: string, seq: number): Seen =>
 const good = Buffer.from(toCanonicalBytes(seen('consortium', 3))).toString();
 
 describe('the memory of a visit', () => {
-  test('is canonical JSON of one line, and nothing lies beside it', async () => {
+  test('is one line of canonical JSON, and leaves no temporary file', async () => {
     expect(await readSeenFile(file)).toBeUndefined();
     await updateSeenFile(file, () => seen('consortium', 3));
     expect(readFileSync(file, 'utf8')).toBe(good);

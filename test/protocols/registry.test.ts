@@ -16,7 +16,7 @@ test('every protocol has the order that the steps of a backup load', () => {
   for (const protocol of protocols) expect(protocol).toMatchObject(getProtocolOrdering(protocol.name));
 });
 
-test('steps load lists that name every ledger whose backups are sets', () => {
+test('the Lambda steps’ lists name every ledger except chains', () => {
   for (const [file, text] of Object.entries(renderLedgerLists())) {
     expect(readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')).toBe(text);
   }

@@ -45,7 +45,7 @@ describe('what the releases stored', () => {
       cwd: join(folder, cwd),
     });
 
-  test.each(RELEASES)('the vault of the %s is proven, with every JSON field that there was', async (release) => {
+  test.each(RELEASES)('the vault of the %s is verified, with every JSON field that there was', async (release) => {
     const result = await verify(release, 'vault');
     expect(result.exit).toBe(0);
     expect(result.json()).toMatchObject(JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')));
@@ -64,12 +64,12 @@ describe('what the releases stored', () => {
     });
   });
 
-  test.each(RELEASES)('a member’s copy of the %s is proven', async (release) => {
+  test.each(RELEASES)('a member’s copy of the %s is verified', async (release) => {
     const result = await verify(release, 'm/a/ledgerhold/my-validator/bank-a');
     expect(result.json()).toMatchObject({ code: 'PROVEN', chains: [{ node: 'consortium', files: 2 }] });
   });
 
-  test('MultiChain’s sets are proven', async () => {
+  test('MultiChain’s backups are verified', async () => {
     const result = await verify('second/multichain', 'vault');
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });

@@ -46,15 +46,18 @@ test.each([
   ...examples
     .filter(({ release, example }) => release === 'first' && example === 'on-aws')
     .flatMap((each) => [{ every: 30 }, { every: 30, open: true }].map((drills) => ({ ...each, drills }))),
-])('$release release, $example, drills $drills: stacks keep what they hold', ({ release, example, lines, drills }) => {
-  const file = join(RELEASED, release, `examples/${example}.yaml`);
-  const { aws, ...rest } = parseConfig(file, readFileSync(file, 'utf8'));
-  const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
-  const app = newApp();
-  createAllStacks(app, config, parse(readFileSync(file, 'utf8')));
-  const now = resourcesOf(app);
-  expect(lines.map((line) => line.slice(example.length + 1)).filter((line) => !now.has(line))).toEqual([]);
-});
+])(
+  '$release release, $example, restore tests $drills: an update keeps the stacks’ data',
+  ({ release, example, lines, drills }) => {
+    const file = join(RELEASED, release, `examples/${example}.yaml`);
+    const { aws, ...rest } = parseConfig(file, readFileSync(file, 'utf8'));
+    const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
+    const app = newApp();
+    createAllStacks(app, config, parse(readFileSync(file, 'utf8')));
+    const now = resourcesOf(app);
+    expect(lines.map((line) => line.slice(example.length + 1)).filter((line) => !now.has(line))).toEqual([]);
+  },
+);
 
 test('a member’s bucket of the first release stays, and its key', () => {
   const app = newApp();

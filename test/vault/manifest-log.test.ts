@@ -31,7 +31,7 @@ const damages: [string, (sealed: Uint8Array) => Uint8Array][] = [
 ];
 
 describe('behind a manifest with', () => {
-  test.each(damages)('%s no slot is claimed, and the remedy mends it', async (_, damaged) => {
+  test.each(damages)('%s no run starts, and the remedy fixes it', async (_, damaged) => {
     const { vault, sealed } = await twoSets();
     vault.objects.set(HEAD, damaged(sealed));
     const before = [...vault.objects.keys()];
@@ -45,7 +45,7 @@ describe('behind a manifest with', () => {
     expect(await runToyBackup({ vault, keys }, 'three')).toMatchObject({ set: 'toy-1/3', verdict: 'proven' });
   });
 
-  test.each(damages)('%s nothing is sealed, if it was damaged since the slot was claimed', async (_, damaged) => {
+  test.each(damages)('%s no backup is stored if the log was damaged during the run', async (_, damaged) => {
     const { vault, sealed } = await twoSets();
     const steps = createToySteps({ vault, keys }, buildToyRun('three'));
     await steps.claim();
@@ -55,7 +55,7 @@ describe('behind a manifest with', () => {
     expect([...vault.objects.keys()].filter((key) => key.includes('/manifests/00000003'))).toEqual([]);
   });
 
-  test('a bit turned over its own slot is not run again', async () => {
+  test('a backup is not run again because of a flipped bit in its manifest', async () => {
     const { vault, sealed } = await twoSets();
     vault.objects.set(HEAD, sealed.subarray(1));
     await expect(runToyBackup({ vault, keys }, 'two')).rejects.toThrow(ChainDamaged);
@@ -73,7 +73,7 @@ describe('the identity of a node', () => {
     ledger: buildReading('ledger', 'end', 7),
   };
 
-  test('is held against the newest set that tells it, until it is changed on purpose', async () => {
+  test('is compared with the newest backup that records it, until it is changed on purpose', async () => {
     const vault = new MemoryVault();
     const fixture = { vault, keys };
     await runToyBackup(fixture, 'a', {}, as('PAR::a'));

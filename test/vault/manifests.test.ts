@@ -4,7 +4,7 @@ import { requireSetBySelector } from '../../src/vault/manifests.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
-test('a word that fits sets of two nodes names them, and does not deny that there are any', async () => {
+test('an ambiguous name lists the matching backups of both nodes', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const node of ['toy-1', 'toy-2'])
     await runToyBackup(fixture, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });

@@ -98,7 +98,7 @@ test('a viewer reads, but can neither act, download nor empty the cache', async 
   expect((await service.readState()).jobs).toEqual([]);
 });
 
-test('a session is dead after sign-out and after 8 hours; the provider is then told to ask again', async () => {
+test('a session ends after sign-out or 8 hours, and the provider must ask for a new sign-in', async () => {
   const out = await startConsole();
   await out.signIn('operator');
   const cookie = out.getCookies();

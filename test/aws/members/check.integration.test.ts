@@ -85,7 +85,7 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'ends when it is told to instead of trying once more: at %s',
+    'stops without a retry when aborted at %s',
     async (operation) => {
       const end = new AbortController();
       const reason = new Error('Ctrl-C');
@@ -208,7 +208,7 @@ describe('a bucket that was found sound before', () => {
     expect(await again()).toMatchObject([{ name: 'EMPTIED', remedy: expect.stringContaining('again') }]);
   });
 
-  test('is told with all else that is wrong', async () => {
+  test('is reported together with all other problems', async () => {
     empty();
     allowing(({ operation }) => operation === 'DeleteObject');
     expect((await again()).map(({ name }) => name)).toEqual(['EMPTIED', 'DELETABLE']);

@@ -99,7 +99,7 @@ if (binary === undefined) {
     });
     afterAll(() => fixture.stop());
 
-    test('a history is delivered to three members, by copies and by bodies, and each proves it with rights of its own', async () => {
+    test('a chain is delivered to three members, by copy and by upload, and each verifies it with its own permissions', async () => {
       const { vault } = fixture;
       const registry = { vault, clock: { now: () => new Date() }, network, by: 'a test' };
       for (const member of NAMES) {
@@ -197,7 +197,7 @@ if (binary === undefined) {
       expect(await fixture.share('bank-a').get(item.key)).toBeUndefined();
     });
 
-    test('a body of other bytes than were sealed is refused by the server itself, too', async () => {
+    test('the server also rejects an upload whose bytes differ from the manifest', async () => {
       const sealed = Buffer.from('sealed');
       const other = Buffer.from('forged');
       const item = { key: 'forged', size: 6, sha256: sha256(sealed), kind: 'file' as const };

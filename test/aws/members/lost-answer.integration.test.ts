@@ -55,7 +55,7 @@ describe('an answer that is lost after the object was made', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('is told from a key that was taken before the first try, whatever became of the upload', async () => {
+  test('is distinguished from a key that existed before the first try', async () => {
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });

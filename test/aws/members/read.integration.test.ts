@@ -25,7 +25,7 @@ const read = async (key = 'chain/x') => {
 const mayRead = () => fixture.streaming.mayRead?.(never);
 const errorOf = (work: Promise<unknown> | undefined) => Promise.resolve(work).catch((error: unknown) => error);
 
-test('what is absent, and what is closed, S3 refuses alike: whether we may read tells which', async () => {
+test('S3 denies missing and forbidden objects alike, so read permission decides which it is', async () => {
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([bytes, undefined, true]);
   fixture.fake.memory.allows = isAllowedAddOnly;
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);

@@ -118,7 +118,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(await send()).toMatchObject({ outcome: 'written' });
   });
 
-  test('to a key that is taken is there, and leaves what lies there', async () => {
+  test('a write to an existing key leaves the object unchanged', async () => {
     fixture.lay(PREFIX + key, Buffer.from('theirs'));
     expect(await send()).toEqual({ outcome: 'there' });
     expect(fixture.held(key)).toEqual(Buffer.from('theirs'));
@@ -205,7 +205,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(fault).toMatchObject({ name: 'ANOTHER_KEY', message: expect.stringContaining(OURS_KEY) });
   });
 
-  test('makes no call for a name that lies', async () => {
+  test('makes no request for an invalid name', async () => {
     const options = { ...fixture.options, bucket: 'bank-222222222222-eu-central-1-an' };
     fixture.streaming = createS3Destination(options, fixture.clock);
     fixture.copying = createS3Destination({ ...options, source: fixture.source }, fixture.clock);
@@ -216,7 +216,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 });
 
 describe('a body', () => {
-  test('of which a server tells another SHA-256 than was sealed is not said to be attested', async () => {
+  test('an upload is not marked as confirmed if the server reports another SHA-256', async () => {
     const result = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
     fixture.fake.memory.encrypts = () => result;
     expect(await put(fixture.streaming)).toEqual({
@@ -226,7 +226,7 @@ describe('a body', () => {
     });
   });
 
-  test('is signed with the digest that was sealed, and goes as it comes', async () => {
+  test('an upload is signed with the manifest’s digest, and streamed', async () => {
     await put(fixture.streaming);
     const [{ headers } = { headers: {} }] = fixture.seen('PutObject');
     expect(headers).toMatchObject({ 'x-amz-content-sha256': sha256(body), 'content-length': String(body.length) });
@@ -234,7 +234,7 @@ describe('a body', () => {
   });
 
   test.each(['a body', 'a body in parts'])(
-    '%s of other bytes than were sealed makes no object, and is ours',
+    '%s of bytes that differ from the manifest creates no object, and is not blamed on the member',
     async (way) => {
       const wrong = { ...item, sha256: sha256(Buffer.from('other')) };
       await expect(put(way === 'a body' ? fixture.streaming : inParts(), wrong)).rejects.toBeInstanceOf(HistoryDamaged);
@@ -247,7 +247,7 @@ describe('a body', () => {
     },
   );
 
-  test('that has no end is broken off where what was sealed ends', async () => {
+  test('an endless stream is cut off at the size in the manifest', async () => {
     async function* endless(): AsyncGenerator<Uint8Array> {
       for (let n = 0; n < 1_000_000; n += 1) yield body;
       throw new Error('was taken to its end');

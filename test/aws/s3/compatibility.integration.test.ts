@@ -32,7 +32,7 @@ const without = (request: S3Request, header: string): S3Request => ({
   headers: { ...request.headers, [header]: undefined },
 });
 
-test('a server that does as S3 does is tried once: from then on one listing tells it', async () => {
+test('an S3-compatible server is probed once; afterwards one listing is enough', async () => {
   expect(await tried()).toBe(true);
   const first = fake.log.length;
   expect(await tried()).toBe(true);

@@ -46,7 +46,7 @@ async function all(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
 const seen = (operation: Operation) => fake.log.filter((request) => request.operation === operation);
 const stored = (key: string): Buffer | undefined => fake.memory.objects.get(`acme/${key}`)?.body;
 
-test('no region, in the config or the environment, is told with what to write', async () => {
+test('a missing Region is reported with the setting to add', async () => {
   const names = ['AWS_REGION', 'AWS_DEFAULT_REGION', 'AWS_CONFIG_FILE'] as const;
   const before = names.map((name) => [name, process.env[name]] as const);
   for (const name of names) delete process.env[name];
@@ -91,7 +91,7 @@ describe('a write whose answer is lost', () => {
     expect(seen('HeadObject')).toHaveLength(1);
   });
 
-  test('to the very end is settled by what lies there', async () => {
+  test('when all retries fail, the stored object decides the outcome', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('PutObject', 'drop', RETRIES - 1);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);

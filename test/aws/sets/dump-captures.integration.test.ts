@@ -81,7 +81,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
 };
 
 describe('starting a dump', () => {
-  test('starts one task, told by names alone, however often it is repeated', async () => {
+  test('starts only one task however often it is called, and passes it only names', async () => {
     const handles = [await captures().start(order), await captures().start(order)];
     expect(new Set(handles.map((each) => JSON.parse(each.slice(5)).task)).size).toBe(1);
     expect(ecs.tasks()).toHaveLength(1);
@@ -178,7 +178,7 @@ describe('waiting for a dump', () => {
     expect(await poll(given)).toMatchObject({ lookAgainSeconds: 150 });
   });
 
-  test('ends with the result, even of a task that ECS has forgotten, and hands over what lies in the vault', async () => {
+  test('finishes from the result in the vault, even if ECS has forgotten the task', async () => {
     const given = await handle();
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await vault.putOnce(KEY, Buffer.from('dump'));
@@ -187,7 +187,7 @@ describe('waiting for a dump', () => {
     expect(await captures().finish(forgotten)).toEqual(captured());
   });
 
-  test('tells the failure of the task by its name, message and remedy', async () => {
+  test('reports the failure of the task by its name, message and remedy', async () => {
     const failure = { name: 'WrongPassword', message: 'db refuses backup', remedy: 'Correct the secret.' };
     await writeDumpResult(vault, of, { status: 'failed', ...failure });
     await expect(poll()).rejects.toMatchObject({

@@ -71,7 +71,7 @@ const captures = () => {
 };
 
 describe('captures in a Lambda', () => {
-  test('are over when start is, and the handle tells the later steps all', async () => {
+  test('finish within the start step, and pass their result on in the handle', async () => {
     const handle = await captures().start(order('identities'));
     const later = combineCaptureTrackers(ends);
     expect(await later.poll(handle, 0)).toEqual({ ended: true, progress: { bytes: SENTINEL.length } });
@@ -104,7 +104,7 @@ describe('captures in a Lambda', () => {
     expect(new Set(keys).size).toBe(3);
   });
 
-  test('say that KMS was away as it was said, so that the step is tried again', async () => {
+  test('a KMS outage keeps its error, so that the step is retried', async () => {
     const throttled: Encryption = {
       encoding: 'kms-envelope-v1',
       filter: () => () =>
@@ -158,7 +158,7 @@ describe('a deployed source', () => {
     });
   });
 
-  test('elsewhere is told as it is, and cannot be taken', () => {
+  test('a source that is backed up elsewhere is described, but cannot be started', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();

@@ -111,7 +111,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.countOf(secretId)).toBe(1);
   });
 
-  test('a secret that nobody has deployed, and one scheduled for deletion, are told apart and left alone', async () => {
+  test('a missing secret and one scheduled for deletion get different errors, and are not changed', async () => {
     const missing = storeCandidateSecretVersion(createFakeSecretsManager().client, secretId, run, body, artifact);
     await expect(missing).rejects.toMatchObject({
       name: 'SecretUnusable',

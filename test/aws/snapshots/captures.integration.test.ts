@@ -260,7 +260,7 @@ describe('a poll', () => {
     await expect(ends().finish(handle)).rejects.toMatchObject({ name: 'SnapshotFailed' });
   });
 
-  test('tells of 45 min without progress, which the receipt keeps, and fails after 4 h', async () => {
+  test('records a warning after 45 minutes without progress, and fails after 4 hours', async () => {
     rds.state.course = () => (seconds) =>
       seconds < 4 * 3600 - 1 ? { status: 'creating', percent: seconds < 60 ? 0 : 40 } : { status: 'available' };
     const handle = await start();
@@ -280,7 +280,7 @@ describe('a poll', () => {
   });
 });
 
-describe('what proves a predecessor', () => {
+describe('evidence that an earlier snapshot came first', () => {
   async function predecessor() {
     const captured = await taken();
     const { network, node, slot, fence, component } = order;

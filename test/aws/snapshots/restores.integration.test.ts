@@ -42,7 +42,7 @@ const tagsOf = (of: RdsTarget) =>
   Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
 
 describe('a restore', () => {
-  test('of an instance makes another one, set up as the old one was, and waits until it answers', async () => {
+  test('restores an instance with the old one’s settings, and waits until it is available', async () => {
     const instance = await target({ kind: 'instance', id: 'ledger' });
     const { steps, step } = await runRestoreSteps(instance, place);
     expect(steps).toEqual(['restore', 'wait', 'done']);
@@ -67,7 +67,7 @@ describe('a restore', () => {
     ]);
   });
 
-  test('of Aurora Serverless v2 repeats the range of the source, or takes a wide one for an older set', async () => {
+  test('restores Aurora Serverless v2 with the source’s capacity range, or a wide one for an older backup', async () => {
     rds.addCluster('scaling', {
       DBClusterMembers: [{ DBInstanceIdentifier: 'scaled', IsClusterWriter: true }],
       ServerlessV2ScalingConfiguration: { MinCapacity: 2, MaxCapacity: 16 },
@@ -112,7 +112,7 @@ describe('a restore', () => {
     ]);
   });
 
-  test('of a Multi-AZ cluster brings its instances with it, of the class that it is told', async () => {
+  test('restores a Multi-AZ cluster with instances of the given class', async () => {
     const { steps, found } = await runRestoreSteps(await target({ kind: 'cluster', id: 'multi-az' }), place);
     expect(steps).toEqual(['restore', 'wait', 'done']);
     expect(found?.members).toHaveLength(3);
@@ -272,7 +272,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('a set of the first releases has none of them, and the restore says so', async () => {
+  test('a backup from an early release lacks these settings, and the restore says so', async () => {
     const { snapshot } = await target({ kind: 'instance', id: 'ledger' });
     const { tags: _, ...settings } = snapshot.settings;
     expect(describeSettingsNotRestored({ ...snapshot, settings })).toEqual([

@@ -64,7 +64,7 @@ describe('snapshots of EBS volumes', () => {
     expect([...ec2.snapshots.values()].map(({ volume }) => volume)).toEqual([PARTICIPANT, SEQUENCER]);
   });
 
-  test('the set says all that a new volume needs, and which key', async () => {
+  test('the backup records the settings and the key that a new volume needs', async () => {
     const { ec2, cut, pauses } = fixture();
     ec2.course = [{ status: 'pending', progress: '40%' }, { status: 'completed' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
@@ -93,14 +93,14 @@ describe('snapshots of EBS volumes', () => {
     ['SnapshotLimitExceeded', 'EbsSnapshotsFull'],
     ['UnauthorizedOperation', 'Ec2Refused'],
     ['InternalError', 'Ec2Unavailable'],
-  ])('%s is told as %s, and is not tried again', async (code, name) => {
+  ])('%s is reported as %s, and is not tried again', async (code, name) => {
     const { ec2, cut, creations } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? code : undefined);
     await expect(cut([PARTICIPANT])).rejects.toMatchObject({ name });
     expect(creations()).toHaveLength(1);
   });
 
-  test('a limit of one volume is not told as that of all', async () => {
+  test('a per-volume limit is not reported as an account limit', async () => {
     const { ec2, cut } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshots' ? 'ConcurrentSnapshotLimitExceeded' : undefined);
     await expect(cut([PARTICIPANT, SEQUENCER])).rejects.toThrow(`one of ${PARTICIPANT}, ${SEQUENCER} has`);
@@ -119,14 +119,14 @@ describe('snapshots of EBS volumes', () => {
     },
   );
 
-  test('one that fails is told with the reason from AWS', async () => {
+  test('a failed snapshot is reported with the reason from AWS', async () => {
     const { ec2, cut } = fixture();
     ec2.course = [{ status: 'pending' }, { status: 'error', statusMessage: 'Given key ID is not accessible' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
     await expect(snapshot?.waitUntilReady()).rejects.toThrow(/failed: Given key ID is not accessible$/);
   });
 
-  test('one that takes too long is told with its progress', async () => {
+  test('a snapshot that takes too long is reported with its progress', async () => {
     const { ec2, cut, pauses } = fixture();
     ec2.course = [{ status: 'pending', progress: '7%' }];
     const snapshot = (await cut([PARTICIPANT], { readyWithin: 60 })).get(PARTICIPANT);

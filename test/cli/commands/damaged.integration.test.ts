@@ -33,7 +33,7 @@ describe('one damaged byte', () => {
     await writeFile(file, body);
   }
 
-  test('in the newest manifest is a row of sets beside the others, and ends it with 1', async () => {
+  test('in the newest manifest: `sets` lists it with the other backups, and exits with 1', async () => {
     await damage(getManifestKey('toy-1', 3));
     const { exit, json } = await cli('sets');
     expect(exit).toBe(1);
@@ -46,7 +46,7 @@ describe('one damaged byte', () => {
     expect((await cli('show', SLOTS[1])).json()).toMatchObject({ set: 'toy-1/2' });
   });
 
-  test('is a row of status in whatever document it is, and the rest is told', async () => {
+  test('in any document: status reports it, and still shows the rest', async () => {
     await damage(getManifestKey('toy-1', 3));
     await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('status');
@@ -67,7 +67,7 @@ describe('one damaged byte', () => {
     expect((await runCli(['status'], { cwd, env: {}, now })).stdout).toMatch(/DAMAGED +sets\/toy-1/);
   });
 
-  test('is a finding of doctor, told once, with what can be done', async () => {
+  test('doctor reports it once, with a remedy', async () => {
     await damage(getManifestKey('toy-1', 3));
     await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('doctor');

@@ -114,7 +114,7 @@ describe('doctor', () => {
     expect(after.problems).toMatch(/^fail ConsensusStalled: .*\(chain consortium\)$/m);
   });
 
-  test('tells a monitor that is behind the history from one of another chain', async () => {
+  test('distinguishes a monitor node that is behind from one on another chain', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -177,7 +177,7 @@ describe('a node that asks who calls', () => {
     ['user and password in an address that is a secret', BASIC, '{ env: ADDRESS }'],
     ['user and password beside its address', BASIC, 'URL, auth: { user: app, password: { env: PASSWORD } }'],
     ['a token in a file', 'Bearer s3cret-of-ours', 'URL, auth: { bearer: { file: ./token } }'],
-  ])('is read with %s, and nothing of them is told', async (_, header, rpc) => {
+  ])('is read with %s, and the credentials are not printed', async (_, header, rpc) => {
     const behind = await node();
     const one = await node();
     await using gate = await guarded(behind.url, header);

@@ -125,7 +125,7 @@ describe('a signing key that was lost', () => {
     await writeFile(join(cwd, 'old-public.pem'), old.publicKey);
   });
 
-  test('is told before the first set of its successor, and as long as the config does not name it', async () => {
+  test('the old key is reported before the new key’s first backup, and until the config lists it', async () => {
     const lost = await old.signer.fingerprint();
     expect(await signing()).toMatchObject([
       { level: 'fail', text: expect.stringContaining(lost), remedy: expect.stringContaining('signing.earlier') },
@@ -136,7 +136,7 @@ describe('a signing key that was lost', () => {
     expect([exit, json()['warnings']]).toEqual([0, [expect.stringContaining(lost)]]);
   });
 
-  test('keeps nothing from being restored that its public key proves, and that key is asked for', async () => {
+  test('backups of the old key can be restored, and its public key is asked for', async () => {
     const common = { vault: vault(), lookupProtocol: () => toyProtocol, full: false, note: () => {} };
     const choose = (...publicKeys: string[]) =>
       chooseStoredSet('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
@@ -147,7 +147,7 @@ describe('a signing key that was lost', () => {
     expect((await choose(next.publicKey, old.publicKey)).chosen.id).toBe('toy-1/1');
   });
 
-  test('is named in the config as a file, as text or by its fingerprint, and proves what it signed', async () => {
+  test('the old key verifies its backups when configured as a file, as text or by fingerprint', async () => {
     const text = JSON.stringify(old.publicKey);
     for (const earlier of ['./old-public.pem', text, await old.signer.fingerprint()]) {
       await configure(`{ keyFile: ./signing-key.pem, earlier: [${earlier}] }`);

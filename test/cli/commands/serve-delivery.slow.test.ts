@@ -39,7 +39,7 @@ async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (regi
   return { turns: createMemberDeliveryAndCheckJob({ open, ctx }), notes, listAlarms };
 }
 
-test('serve delivers what it has sealed, tells who is suspended, and serves the others all the same', async () => {
+test('serve delivers each new backup, reports suspended members, and still serves the others', async () => {
   const served = await fixture.cli('serve', '--once');
   expect(served.json()).toMatchObject({ code: 'SERVED' });
   expect(served.stderr).toMatch(/bank-b: \d+ objects delivered/);
@@ -56,7 +56,7 @@ test('serve delivers what it has sealed, tells who is suspended, and serves the 
   expect(await members()).toMatchObject([{ progress: 1, fault: null }, { state: 'suspended' }]);
 });
 
-test('what is in the way at one member is told of it alone, and the others are served', async () => {
+test('a conflicting file at one member is reported for that member only', async () => {
   await fixture.cli('serve', '--once');
   const unfinished = join(fixture.cwd, 'bank-b/ledgerhold/acme/bank-b/.ledgerhold-tmp');
   await rm(unfinished, { recursive: true });
@@ -77,7 +77,7 @@ test('serve looks at a destination again after a week', async () => {
   expect(await members()).toMatchObject([{ check: { at: now.toISOString() } }, { check: { at: now.toISOString() } }]);
 });
 
-test('a damaged receipt is told of its member, and keeps no other from being told of, looked at and read back', async () => {
+test('a damaged receipt is reported for its member, and the others are still checked', async () => {
   await mkdir(join(fixture.cwd, 'bank-c'));
   await fixture.cli('members', 'add', 'bank-c', '--folder', 'bank-c', '--deliver');
   await fixture.cli('serve', '--once');
@@ -98,7 +98,7 @@ test('a damaged receipt is told of its member, and keeps no other from being tol
   ]);
 });
 
-test('a damaged chain is told, and keeps nobody from being told who is suspended', async () => {
+test('a damaged chain is reported, and so are suspended members', async () => {
   await fixture.cli('serve', '--once');
   const manifests = join(fixture.cwd, 'vault', 'chain', 'consortium', 'manifests');
   const [manifest = ''] = (await readdir(manifests)).filter((name) => name.endsWith('.json')).toReversed();
@@ -116,7 +116,7 @@ test('a damaged chain is told, and keeps nobody from being told who is suspended
   });
 });
 
-test('what keeps everybody from being read back keeps nobody from being told of', async () => {
+test('members’ alarms are still sent when re-reading their copies fails for all', async () => {
   await fixture.cli('serve', '--once');
   const versions = join(fixture.cwd, 'vault', 'members', 'bank-b');
   const [newest = ''] = (await readdir(versions)).toSorted().toReversed();
@@ -128,7 +128,7 @@ test('what keeps everybody from being read back keeps nobody from being told of'
   expect(await listAlarms()).toEqual([['MEMBER_SUSPENDED', 'bank-b']]);
 });
 
-test('a vault that cannot be reached as a turn begins is told, and ends nothing', async () => {
+test('an unreachable vault at the start of a delivery is reported, and serve keeps running', async () => {
   const { turns, notes } = await turnsHere(() => {
     throw new VaultUnavailable('it is away', 'Wait.');
   });
@@ -177,7 +177,7 @@ describe('beside one that is slow', () => {
     while ((await lacking()).join() !== wanted.join()) await sleep(50);
   };
 
-  test('all get what is sealed meanwhile, and it follows once it is there', async () => {
+  test('the other members get new backups meanwhile, and it catches up later', async () => {
     const { turns, notes } = await withSlow();
     await seal('06', 15);
     const first = turns(AbortSignal.any([]));

@@ -38,7 +38,7 @@ const MISSING = [
 ] as const;
 
 describe('what the first alarm would miss', () => {
-  test('is told when serve starts, with the time, and what is there is not', async () => {
+  test('missing alarm settings are logged with the time when serve starts', async () => {
     const now = () => new Date('2026-11-21T10:00:00Z');
     const missing = await runCli(['serve', '--once'], { cwd, env: {}, now });
     expect(missing.exit).toBe(0);
@@ -73,7 +73,7 @@ describe('a chain that is deployed', () => {
     return runCli(['serve', '--once', '--json', '--config', 'deployed.yaml'], { cwd, env: {} });
   };
 
-  test('is left to AWS, which is said, and the others are served', async () => {
+  test('is left to AWS with a message, and the other nodes are backed up', async () => {
     const { exit, stderr, json } = await start(NODES.replace('nodes:\n', '') + DEPLOYED);
     expect(stderr).toContain('deployed: its runs and alarms are on AWS, not here');
     expect(stderr).not.toContain('chain: its runs');

@@ -77,7 +77,7 @@ notify:
     await fixture.stop();
   });
 
-  test('--once seals what is due, copies it, and pings', async () => {
+  test('--once runs the due backups, copies them, and sends the heartbeat', async () => {
     heard();
     const config = await configFor('once', '1 week');
     const { status, json } = await once(config);
@@ -92,7 +92,7 @@ notify:
     expect((await fixture.run(copy)).json).toMatchObject({ ok: true, code: 'PROVEN' });
   });
 
-  test('runs slot after slot, lets old sets expire in both vaults, and ends with 143 when it is terminated', async () => {
+  test('runs on schedule, expires old backups in both vaults, and exits with 143 on SIGTERM', async () => {
     const server = fixture.start(['serve', '--config', await configFor('loop', '3 seconds')], env);
     const over = waitForResult(server);
     try {
@@ -110,7 +110,7 @@ notify:
     }
   });
 
-  test('tells a failure by command and by a signed webhook, does not ping, and tells the recovery', async () => {
+  test('reports a failure by command and signed webhook, skips the heartbeat, and reports the recovery', async () => {
     heard();
     const config = await configFor('fails', '1 week');
     const failed = await once(config, { PARTICIPANT_DB_URL: fixture.network.server.url('gone') });
@@ -138,7 +138,7 @@ notify:
   });
 
   describeWithMount('on a small disk', () => {
-    test('does not start a run whose set will not fit, leaves nothing half-written, and goes on when there is room', () => {
+    test('does not start a backup that will not fit on the disk, and continues when there is room', () => {
       const disk = join(fixture.folder, 'full');
       return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('full', '3 seconds', './full/vault');
@@ -159,7 +159,7 @@ notify:
       });
     });
 
-    test('--once tells once that the vault cannot be written, and once that it can', () => {
+    test('--once notifies once that the vault is not writable, and once when it is again', () => {
       const disk = join(fixture.folder, 'frozen');
       const remount = (mode: string) => run('mount', ['-o', `remount,${mode}`, disk]);
       return withSmallDisk(disk, '64m', async () => {
@@ -177,7 +177,7 @@ notify:
       });
     });
 
-    test('lets old sets expire where not a byte is free, and goes on in their room', () => {
+    test('expires old backups on a completely full disk, and continues in the freed space', () => {
       const disk = join(fixture.folder, 'no-byte');
       return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('no-byte', '3 seconds', './no-byte/vault');

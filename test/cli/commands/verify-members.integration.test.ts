@@ -35,13 +35,16 @@ describe('verify of a vault with members', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test.each(['of the newest', '--quick', '--all'])('tells a line of each, and how many are proven: %s', async (how) => {
-    const { exit, stdout } = await prove(...(how.startsWith('--') ? [how] : []));
-    expect(stdout).toMatch(/^proven {4}member bank-a {2}1 receipt, 12 objects there, 1 proof$/m);
-    expect(stdout).toMatch(/^proven {4}member bank-b {2}1 receipt, 12 objects there, 0 proofs$/m);
-    expect(stdout).toContain('1 of 1 chain, 2 of 2 members in');
-    expect(exit).toBe(0);
-  });
+  test.each(['of the newest', '--quick', '--all'])(
+    'prints a line per member, and how many are verified: %s',
+    async (how) => {
+      const { exit, stdout } = await prove(...(how.startsWith('--') ? [how] : []));
+      expect(stdout).toMatch(/^proven {4}member bank-a {2}1 receipt, 12 objects there, 1 proof$/m);
+      expect(stdout).toMatch(/^proven {4}member bank-b {2}1 receipt, 12 objects there, 0 proofs$/m);
+      expect(stdout).toContain('1 of 1 chain, 2 of 2 members in');
+      expect(exit).toBe(0);
+    },
+  );
 
   test('names what is wrong with one, under it and in the answer, and ends with 1', async () => {
     const whole = await readFile(join(cwd, receipt));

@@ -108,7 +108,7 @@ describe('the validator stand-in', () => {
     ['forbidden', 403],
     ['not-found', 404],
     ['server-error', 500],
-  ] as const)('can be told to answer with %s', async (fault, status) => {
+  ] as const)('can be configured to answer with %s', async (fault, status) => {
     endpoint.fail(fault);
     const response = await identities(await goodToken());
     await response.text();

@@ -53,7 +53,7 @@ describe('units', () => {
     [90_000, '1 d 1 h'],
   ])('%d seconds are %s', (seconds, text) => expect(formatSeconds(seconds)).toBe(text));
 
-  test('an age is told by the clock given, also when that is behind', () => {
+  test('an age is computed from the given clock, even if that is behind', () => {
     const now = new Date('2026-11-21T10:00:00Z');
     expect(formatTimeAgo('2026-11-21T06:55:00.000Z', now)).toBe('3 h 5 min ago');
     expect(formatTimeAgo('2026-11-21T10:01:00.000Z', now)).toBe('1 min ahead of this clock');
@@ -105,7 +105,7 @@ describe('a failure', () => {
   const cause = new Error('EROFS: read-only file system');
   const error = new VaultUnavailable('the vault cannot be written', 'Mount it writable.', { cause });
 
-  test('is told with its name, its causes and its remedy', () => {
+  test('an error is printed with its name, causes and remedy', () => {
     expect(formatFailure(error, 4)).toEqual([
       'VaultUnavailable: the vault cannot be written',
       '  because: EROFS: read-only file system',
@@ -131,7 +131,7 @@ describe('a failure', () => {
     ]);
   });
 
-  test('of ours is told with where it happened and what to report', () => {
+  test('a bug is printed with its location and what to report', () => {
     const text = formatFailure(new TypeError('x is undefined'), 70).join('\n');
     expect(text).toMatch(/TypeError: x is undefined\n\s+at /);
     expect(text).toContain('Please report it');
@@ -141,7 +141,7 @@ describe('a failure', () => {
     expect(toFailureJson(new Interrupted('SIGINT'))).toMatchObject({ code: 'INTERRUPTED' });
   });
 
-  test('whose causes form a ring is told all the same', () => {
+  test('an error with circular causes is still printed', () => {
     const ring = new Error('a');
     ring.cause = ring;
     expect(formatFailure(ring, 70).filter((line) => line.includes('because')).length).toBeLessThanOrEqual(5);

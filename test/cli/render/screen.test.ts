@@ -61,7 +61,7 @@ describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
     expect(shows(stdout + stderr)).toBe(true);
   });
 
-  test('do so neither in what is said of a bug', () => {
+  test('secrets are also hidden in the report of a bug', () => {
     const { stderr } = written(false, (to) => to.failure(bug, 70));
     const [first, ...others] = stderr.trimEnd().split('\n');
     expect(first).toMatch(/^TypeError: /);

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatServedSlots } from '../../../src/cli/render/serve.ts';
 import { toServeJson } from '../../../src/features/serve/json.ts';
 
-test('a set that is sealed is called so, also if the retention after it failed', () => {
+test('a finished backup is logged as finished, even if retention then failed', () => {
   const run = { outcome: 'sealed', set: 'bank/3', verdict: 'proven' } as const;
   const served = {
     node: 'bank',

@@ -41,7 +41,7 @@ describe('the commands in runbooks', () => {
     return texts.flatMap((text) => [...text.replaceAll(/\s+/g, ' ').matchAll(pattern)].map(([, ...parts]) => parts));
   };
 
-  test('of ledgerhold are verbs', async () => {
+  test('the ledgerhold commands that alarms mention exist', async () => {
     const verbs = new Set((await commands(/(?:`|sh )ledgerhold ([a-z-]+)/g)).flat());
     expect(verbs.size).toBeGreaterThan(4);
     expect([...verbs].filter((verb) => !COMMANDS.some(({ name }) => name === verb))).toEqual([]);

@@ -113,7 +113,7 @@ describe('what is counted from the definition', () => {
 });
 
 describe('a month', () => {
-  test('has each restored database of each drill, and nothing for nodes without drills', () => {
+  test('counts each database of each restore test, and nothing for nodes without restore tests', () => {
     const costOf = (...nodes: NodeLoad[]) =>
       estimateMonthlyCost({ backup: definition }, load(...nodes), prices).lines.find(({ what }) => what === 'Drills');
     expect(costOf(validator)).toBeUndefined();
@@ -190,7 +190,7 @@ describe('a month', () => {
 });
 
 describe('prices', () => {
-  test('are told with their Region and date, and single ones can be given', () => {
+  test('prices are shown with their Region and date, and can be overridden one by one', () => {
     const own = getRegionPrices('us-east-1', { secretPerMonth: 9 });
     expect(own.prices).toEqual({ ...PRICES['us-east-1'], secretPerMonth: 9 });
     expect(own.source).toMatch(/^us-east-1: .*2026-11.*secretPerMonth as given$/);

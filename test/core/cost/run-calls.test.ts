@@ -19,7 +19,7 @@ function eventsOf(definition: AllowedMachine, items: number, course: RunScenario
 }
 
 describe('the transitions of a backup', () => {
-  test('are counted as the definition is written: 8 of the run, 1 a wave, 4 a component and 3 for each wait', () => {
+  test('state transitions match the definition: 8 per run, 1 per stage, 4 per component and 3 per wait', () => {
     const outside = transitions([], 1);
     expect(transitions([1], 1) - outside).toBe(1 + 4);
     expect(transitions([1], 5) - transitions([1], 1)).toBe(4 * 3);

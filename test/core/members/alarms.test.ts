@@ -22,7 +22,7 @@ describe('the alarms of a member', () => {
     expect(raised({}, 23)).toEqual([]);
   });
 
-  test('tell that it lags once what it lacks is older than six hours', () => {
+  test('a member lags once its oldest missing file is six hours old', () => {
     expect(raised({ behindSince: [null, at(5)] }, 11)).toEqual([]);
     expect(raised({ behindSince: [null, at(5)] }, 12)).toEqual(['MEMBER_LAGS']);
     expect(raised({ state: 'degraded', fault: fault('MemberUnavailable'), behindSince: [at(5)] }, 12)).toEqual([
@@ -30,7 +30,7 @@ describe('the alarms of a member', () => {
     ]);
   });
 
-  test('tell that a backfill stalls when two hours bring nothing, and not while it goes on', () => {
+  test('a backfill is stalled after two hours without progress', () => {
     const behindSince = [at(0)];
     expect(raised({ behindSince, lastReceiptAt: null }, 4)).toEqual([]);
     expect(raised({ behindSince, lastReceiptAt: null }, 5)).toEqual(['BACKFILL_STALLED']);
@@ -39,7 +39,7 @@ describe('the alarms of a member', () => {
     expect(raised({ behindSince, lastReceiptAt: at(1) }, 5)).toEqual(['BACKFILL_STALLED']);
   });
 
-  test('tell a suspension that nobody has wished for, and then nothing else', () => {
+  test('an unrequested suspension raises its alarm and no other', () => {
     expect(raised({ state: 'suspended', fault: fault('TAMPERED'), behindSince: [at(5)] }, 23)).toEqual([
       'MEMBER_SUSPENDED',
     ]);

@@ -24,7 +24,7 @@ describe('members that are measured by name', () => {
     ).toEqual(['worst', 'late']);
   });
 
-  test('are told with what they lack and what they have', () => {
+  test('members’ metrics have what is missing and what is delivered', () => {
     expect(measureLaggingMembers([member('late', 90)], now)).toEqual([
       { member: 'late', lagSeconds: 5400, lagBlocks: 7, files: 1, bytes: 2, percent: 50 },
     ]);

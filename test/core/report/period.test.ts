@@ -12,7 +12,7 @@ test.each([
   expect(getLastCompletePeriod(unit, new Date(now), timeZone)).toEqual({ from: Date.parse(from), to: Date.parse(to) });
 });
 
-test('the loss counts from when the data was captured, until the next backup is sealed', () => {
+test('data loss counts from when the data was read until the next backup finishes', () => {
   const points = [
     { dataAt: 0, sealedAt: 0 },
     { dataAt: 4, sealedAt: 7 },

@@ -23,7 +23,7 @@ const choose = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) =
   chooseSetToRestore(candidates, { now: NOW, policy, ...wish });
 
 describe('without a name', () => {
-  test('the newest good set is chosen, and each newer one has its reason', () => {
+  test('the newest good backup is chosen, with a reason for skipping each newer one', () => {
     const choice = choose([
       set(1, 5),
       set(2, 4, { verdict: 'unknown' }),
@@ -40,14 +40,14 @@ describe('without a name', () => {
     ]);
   });
 
-  test('of a damaged set nothing else is said: neither its age nor its order can be known', () => {
+  test('a damaged backup gets no verdict on its age or order', () => {
     const damaged = set(2, 0, { sealedAt: 'never', verdict: 'violated', damage: 'damaged: the signature is wrong' });
     const choice = choose([set(1, 1), damaged]);
     expect(choice).toMatchObject({ ok: true, chosen: { seq: 1 } });
     expect(choice.passedOver).toEqual([{ id: 'validator-1/2', why: ['damaged: the signature is wrong'] }]);
   });
 
-  test('a set from after the wished time is passed over, and one of that very moment is not', () => {
+  test('a backup after the requested time is skipped, and one at exactly that time is not', () => {
     const to = new Date(daysAgo(2));
     expect(choose([set(1, 3), set(2, 2), set(3, 1)], { to })).toMatchObject({ ok: true, chosen: { seq: 2 } });
   });
@@ -60,7 +60,7 @@ describe('without a name', () => {
     expect(choose([set(1, 30)])).toMatchObject({ ok: true });
   });
 
-  test('hazards are not accepted for a set that nobody named', () => {
+  test('risks can be accepted only for a backup that was chosen by name', () => {
     expect(choose([set(1, 1, { verdict: 'unknown' })], { accept: ['unproven'] })).toMatchObject({ ok: false });
   });
 
@@ -93,7 +93,7 @@ describe('with a name', () => {
     });
   });
 
-  test('a violated, incomplete or expired set is refused whatever is accepted', () => {
+  test('an invalid, incomplete or expired backup is refused even if risks are accepted', () => {
     for (const more of [
       { verdict: 'violated' as const },
       { missing: ['x'] },
@@ -104,7 +104,7 @@ describe('with a name', () => {
     }
   });
 
-  test('a set that is not there is said to be absent', () => {
+  test('a missing backup is reported as missing', () => {
     expect(choose([set(1, 1)], { set: 'validator-1/9' })).toMatchObject({ ok: false, hazards: [{ hazard: 'absent' }] });
   });
 });
@@ -120,7 +120,7 @@ test('a refusal lists what was passed over and how the hazard could be accepted,
   expect(refusal([set(1, 1, { verdict: 'violated' })], { set: 'validator-1/1' }).remedy).not.toContain('--accept');
 });
 
-test('whatever the sets are, no forking, incomplete, expired or too old one is chosen without a person’s word', () => {
+test('a forking, incomplete, expired or too old backup is never chosen without consent', () => {
   const candidate = fc.record({
     days: fc.double({ min: 0, max: 60, noNaN: true }),
     verdict: fc.constantFrom('proven', 'unknown', 'violated'),

@@ -44,7 +44,7 @@ const participantSets = [
 ];
 
 describe('a lost', () => {
-  test('participant comes back from its newest set, and nothing else changes', () => {
+  test('a lost participant is restored from its newest backup, and nothing else changes', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets, { position: 30 }),
       part('sync/mediator', [{ 'sequenced-ts': 9 }], { 'sequenced-ts': 29 }),
@@ -59,7 +59,7 @@ describe('a lost', () => {
     expect(decided.decisions.flatMap(({ rejected }) => rejected)).toEqual([]);
   });
 
-  test('sequencer takes the members back that are ahead of its newest set, and no others', () => {
+  test('a lost sequencer rolls back only the members that are ahead of its newest backup', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('bank/participant', participantSets, { 'sequenced-ts': 25.5, 'ledger-end': 250 }),
@@ -104,7 +104,7 @@ describe('without a choice that fits', () => {
     expect(reasons(decided, 'theirs/participant')).toEqual(['it is 9.000000 s ahead of sync/sequencer of sync/2']);
   });
 
-  test('a source without a usable set is repaired, and its readers stay', () => {
+  test('a source without a usable backup is repaired, and its readers stay', () => {
     const { states, ...sequencer } = part('sync/sequencer', sequencerSets);
     const damaged = { ...sequencer, states: states.map((each) => ({ ...each, against: 'it is damaged' })) };
     const decided = choose([damaged, part('bank/participant', participantSets, { 'sequenced-ts': 29 })]);
@@ -113,7 +113,7 @@ describe('without a choice that fits', () => {
   });
 });
 
-test('a set from before an earlier restore does not fit with what came after it, though its position is lower', () => {
+test('a backup from before an earlier restore is inconsistent with later ones, even at a lower position', () => {
   const restored = { restored: [{ at: 2.5, set: 'sync/1' }] };
   const decided = choose([
     { ...part('sync/sequencer', sequencerSets, { position: 50 }), ...restored },
@@ -125,7 +125,7 @@ test('a set from before an earlier restore does not fit with what came after it,
   ]);
 });
 
-describe('a set is captured after a restore of the sequencer, and before that of its participant', () => {
+describe('a backup taken between the restores of the sequencer and of its participant', () => {
   const HOUR = 3600;
   /** All times in seconds. The sequencer was set back at 2 hours to its state at 1 hour. */
   const chosenWith = (restore: Partial<EarlierRestore>, newest: number) => {
@@ -169,7 +169,7 @@ describe('a set is captured after a restore of the sequencer, and before that of
   });
 });
 
-describe('the sequencer was restored from its first set, and that was undone', () => {
+describe('the sequencer was restored from its first backup, and that was undone', () => {
   const restored = [{ at: 1.5, set: 'sync/1', undone: 2.5 }];
   const sequencer = { ...part('sync/sequencer', [{ position: 10 }], { position: 50 }), restored };
   // Captured before the restore, while it was in place, and after it was undone.
@@ -201,7 +201,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(choices(decided)).toEqual({ 'sync/sequencer': 'stay', 'bank/participant': 'bank/2' });
   });
 
-  test('a set from before a restore of the sequencer does not fit, unless it is as old as what was restored', () => {
+  test('a backup from before a sequencer’s restore is inconsistent, unless it is as old as the restored state', () => {
     const bank = unread(part('bank/participant', participantSets));
     const sequencer = unread(part('sync/sequencer', [{ position: 10 }], { position: 50 }));
     const after = (restore: EarlierRestore) => choices(choose([{ ...sequencer, restored: [restore] }, bank]));
@@ -233,7 +233,7 @@ test('what cannot be read fits with nothing that is restored', () => {
   ]);
 });
 
-test('a real Canton network: of two sets, the one that crashed its participant is not chosen with its sequencer', () => {
+test('in a real Canton network, the backup that crashed its participant is not chosen', () => {
   // As recorded: the second set was captured with the sequencer first, and its restored participant stopped after 8 s.
   const at = (name: string, value: string): Counter => ({
     name,
@@ -292,7 +292,7 @@ describe('after an upgrade of the synchronizer', () => {
     };
   };
 
-  test('a lost sequencer with sets from before it takes back who has events from after it', () => {
+  test('a lost sequencer with only earlier backups rolls back the nodes that have later events', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { [OLD]: 19, [NEW]: 40 }, { [OLD]: 18 }),

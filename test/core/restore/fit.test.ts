@@ -49,7 +49,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     expect(listTroubles(reader, source)).toEqual({ after: 'fits', between: 'undone', lost: 'undone', before: 'fits' });
   });
 
-  test.each(['between', 'lost'])('do not fit after a restore of the member from the set “%s”', (set) => {
+  test.each(['between', 'lost'])('are inconsistent after the member is restored from the backup “%s”', (set) => {
     expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
       after: 'unconfirmed',
     });

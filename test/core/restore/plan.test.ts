@@ -101,7 +101,7 @@ describe('a restore plan', () => {
     expect(() => planRestore({ ...input, manifest: shared, only: 'validator-app' })).toThrow(VolumeShared);
   });
 
-  test('is refused where nobody said where a component goes', () => {
+  test('a plan is refused if a component has no destination', () => {
     expect(() => planRestore({ ...input, targets: { identities: { how: '' } } })).toThrow(NoTarget);
     expect(() => planRestore({ ...input, only: 'mediator' })).toThrow('the backup has no mediator');
   });

@@ -48,7 +48,7 @@ describe('points in time', () => {
     );
   });
 
-  test('lie in no gap of any log', () => {
+  test('restore points never fall into a gap in a log', () => {
     const withSpans = (id: string, role: string, ...spans: (readonly [number, number])[]): ComponentLogWindow => {
       const log = logged(id, role, spans[0]?.[0] ?? 0, spans.at(-1)?.[1] ?? 0);
       const seconds = spans.map(([from, to]) => ({ from: from * 1000, to: to * 1000 }));

@@ -11,7 +11,7 @@ test.each([
   [30, 30, 'aging'],
   [30.1, 30, 'old'],
   [8, 10, 'aging'],
-])('a set of %d days, of at most %d, is %s', (days, maxAgeDays, state) => {
+])('a backup that is %d days old, with a limit of %d, is %s', (days, maxAgeDays, state) => {
   const age = classifySetAge(at(days), now, { maxAgeDays });
   expect(age).toMatchObject({ state, limitDays: maxAgeDays });
   expect(getAgeWarning(age) === undefined).toBe(state === 'young');
@@ -26,6 +26,6 @@ test.each([
   [0.95, 0.5, 'it is 22.8 hours old; the limit is 12'],
   [1.5, 1.5, 'it is 36.0 hours old; the limit is 36'],
   [1 / 24, 2 / 1440, 'it is 60.0 minutes old; the limit is 2'],
-])('an age of %d days against %d is told in the limit’s own unit', (days, limit, text) => {
+])('an age of %d days against %d is shown in the limit’s unit', (days, limit, text) => {
   expect(describeAgeAndLimit(days, limit)).toBe(text);
 });

@@ -45,12 +45,12 @@ describe('how far a plan has got', () => {
       { next: 'nothing', old: true, names },
     ],
     ['it is in place of nothing', { db: mark('in-place') }, { next: 'nothing', old: false }],
-  ])('is told when %s', (_, comments, state) => {
+  ])('is reported when %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 });
 
-describe('what another restore of the same set has left', () => {
+describe('leftovers of another restore of the same backup', () => {
   const second = { ...names, keptAs: 'db_before_n-1.2' };
   test.each<[string, Record<string, string | null>, object]>([
     ['is in place', { db: mark('in-place', another) }, { next: 'restore', beside: 'free', names }],

@@ -4,7 +4,7 @@ import { buildKeyNotes, listSetKmsKeys } from '../../../src/core/rotation/node-k
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 
-test('a set lacks the keys that its node got later, and says nothing of components that it did not read', () => {
+test('a backup lacks the keys that its node got later; unread components are not compared', () => {
   const now = new Map([
     ['participant', keys('1220aa', '1220bb')],
     ['mediator', keys('1220cc')],
@@ -25,7 +25,7 @@ test('a key is found by the beginning of its fingerprint, at every place that ha
   expect(findKeyHolders('1220aa', nodes).map(({ node }) => node)).toEqual(['a', 'b']);
 });
 
-test('a set needs the KMS keys of all its components, and those that encrypt it', () => {
+test('a backup needs the KMS keys of all its components, and those that encrypt it', () => {
   const facts = {
     'identities.kmsKeys': 'one two',
     'participant.kmsKeys': 'two',

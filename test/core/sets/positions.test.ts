@@ -50,7 +50,7 @@ describe('judge', () => {
     expect(verdict).toMatchObject({ status: 'violated', violations, comparisons: [{ difference: '1' }] });
   });
 
-  test('times are told to the microsecond, and where they count', () => {
+  test('times are shown to the microsecond where that matters', () => {
     const at = { unit: 'microseconds', scope: 'sync::35-0' } as const;
     expect(judged([reader(1795245965459317n, at), source(1795245959889441n, at)])).toHaveProperty('violations', [
       'reader (read 1795245965459317, 2026-11-21T07:26:05.459317Z) is 5.569876 s ahead of source ' +
@@ -128,7 +128,7 @@ describe('identities', () => {
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::a')).status).toBe('proven');
   });
 
-  test('that one side does not tell are unknown', () => {
+  test('positions that one side lacks are unknown', () => {
     expect(both(named('keys', 'PAR::a'), named('node', null))).toMatchObject({
       status: 'unknown',
       reasons: ['node does not say which node it belongs to'],
@@ -163,7 +163,7 @@ describe('laws, for any readings', () => {
     );
   });
 
-  test('one reading that becomes unknown never turns a verdict into proven', () => {
+  test('making one position unknown never turns a result into verified', () => {
     fc.assert(
       fc.property(readings, fc.nat(5), (given, i) => {
         fc.pre(i < given.length);

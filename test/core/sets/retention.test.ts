@@ -39,7 +39,7 @@ function decide(
 }
 
 describe('retention', () => {
-  test('says every reason for which a set is kept, and that there is none', () => {
+  test('gives every reason for keeping a backup, or says that there is none', () => {
     const { kept, reasons } = decide(every6h(9), { keepLast: 1, daily: 2, weekly: 1 });
     expect(kept).toEqual([9, 8]);
     expect(reasons(9)).toEqual([
@@ -52,7 +52,7 @@ describe('retention', () => {
     expect(reasons(1)).toEqual(['no rule keeps it']);
   });
 
-  test('keeps the last copy of the identities for as long as newer sets lack them', () => {
+  test('keeps the last copy of the identities for as long as newer backups lack them', () => {
     const held = { identities: 'held' } as const;
     const sets = [sealed(1, 0, held), sealed(2, 6, held), sealed(3, 12, { identities: 'missing' })];
     const { kept, reasons } = decide(sets, { keepLast: 1 });
@@ -66,17 +66,17 @@ describe('retention', () => {
     expect(decide(every6h(3), {}).kept).toEqual([3, 2, 1]);
   });
 
-  test('counts days back over those that have a set, so that silence drops nothing', () => {
+  test('counts only days that have a backup, so that a pause deletes nothing', () => {
     const sets = [sealed(1, 0), sealed(2, 24), sealed(3, 24 * 40)];
     expect(decide(sets, { daily: 3 }).kept).toEqual([3, 2, 1]);
   });
 
-  test('takes the newest proven set of a day before an unproven one', () => {
+  test('takes the newest verified backup of a day before an unverified one', () => {
     const sets = [sealed(1, 1), sealed(2, 2), sealed(3, 3, { verdict: 'unknown' }), sealed(4, 30)];
     expect(decide(sets, { daily: 2 }).kept).toEqual([4, 2]);
   });
 
-  test('keeps what is not proven as long as no newer set is', () => {
+  test('keeps unverified backups until a newer one is verified', () => {
     const sets = [
       sealed(1, 0, { verdict: 'unknown' }),
       sealed(2, 6),
@@ -87,7 +87,7 @@ describe('retention', () => {
     expect(decide(sets, { keepLast: 0 }).reasons(3)).toEqual(['not verified, but no newer backup is']);
   });
 
-  test('never drops a set that was pinned, taken before something irreversible, or is in use', () => {
+  test('never deletes a backup that is pinned, in use, or taken before an irreversible change', () => {
     const sets = [
       sealed(1, 0, { reason: 'pre-upgrade' }),
       sealed(2, 1, { pinned: true }),
@@ -104,14 +104,14 @@ describe('retention', () => {
     ]);
   });
 
-  test('bridges a pruning window with as few sets as possible', () => {
+  test('bridges a pruning window with as few backups as possible', () => {
     const sets = every6h(17);
     const pinned = sets.map((set) => (set.seq === 1 ? { ...set, pinned: true } : set));
     expect(decide(pinned, { keepLast: 1 }, { maxGapHours: 24 }).kept).toEqual([17, 13, 9, 5, 1]);
     expect(decide(pinned, { keepLast: 1 }, { maxGapHours: 20 }).kept).toEqual([17, 14, 11, 8, 5, 2, 1]);
   });
 
-  test('keeps what lies in the future: a clock is wrong, and not the set', () => {
+  test('keeps backups dated in the future, since the clock may be wrong', () => {
     expect(decide([sealed(1, 9000), sealed(2, 0)], { keepLast: 1 }).reasons(1)).toEqual(['sealed in the future']);
   });
 });
@@ -141,7 +141,7 @@ describe('laws, for any history and policy', () => {
       }),
     );
 
-  test('the newest proven set stays', () => {
+  test('the newest verified backup stays', () => {
     law((sets, kept) => {
       const newest = sets.findLast(({ verdict }) => verdict === 'proven');
       if (newest !== undefined) expect(kept).toContain(newest.seq);
@@ -155,7 +155,7 @@ describe('laws, for any history and policy', () => {
     });
   });
 
-  test('an unproven set is dropped only behind a newer proven one', () => {
+  test('an unverified backup is dropped only behind a newer verified one', () => {
     law((sets, kept) => {
       for (const set of sets.filter(({ seq, verdict }) => verdict !== 'proven' && !kept.includes(seq))) {
         expect(sets.some(({ seq, verdict }) => seq > set.seq && verdict === 'proven')).toBe(true);
@@ -163,7 +163,7 @@ describe('laws, for any history and policy', () => {
     });
   });
 
-  test('no dropped set lies in a gap between kept ones that is longer than allowed', () => {
+  test('deleting backups never leaves a gap longer than allowed', () => {
     law((sets, kept, gap = Infinity) => {
       const at = (seq: number) => Date.parse(sets[seq - 1]?.sealedAt ?? '');
       for (const { seq } of sets.filter((set) => !kept.includes(set.seq))) {
@@ -174,7 +174,7 @@ describe('laws, for any history and policy', () => {
     });
   });
 
-  test('every set is decided once, with a reason, and deciding again drops no more', () => {
+  test('every backup gets one decision with a reason, and a second pass deletes no more', () => {
     fc.assert(
       fc.property(history, policy, maxGapHours, (sets, rules, gap) => {
         const { decided, kept } = decide(sets, rules, { maxGapHours: gap });

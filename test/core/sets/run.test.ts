@@ -14,7 +14,7 @@ const asked = (slot: string, reason = 'schedule') =>
   });
 const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot, reason)).slot;
 
-describe('the slot of a run', () => {
+describe('the scheduled time of a run', () => {
   test.each(['2026-11-21T08:00:00Z', '2026-11-21T08:00:00.000Z', '2026-11-21T09:00:00+01:00', '2026-11-21T08:00Z'])(
     'that a schedule writes as %s is the one that this machine would name',
     (time) => expect(slotOf(time)).toBe('2026-11-21T08:00:00Z'),

@@ -154,7 +154,7 @@ describe('laws, for every graph', () => {
   const reaches = (order: readonly [string, string][], from: string, to: string): boolean =>
     order.some(([before, after]) => before === from && (after === to || reaches(order, after, to)));
 
-  test('every component is in exactly one wave, after all of its predecessors and before none', () => {
+  test('every component is in exactly one stage, after all of its predecessors and before none', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
@@ -171,7 +171,7 @@ describe('laws, for every graph', () => {
     );
   });
 
-  test('there are as few waves as the longest chain has links', () => {
+  test('the number of stages equals the longest dependency chain', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });

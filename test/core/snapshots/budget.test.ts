@@ -35,7 +35,7 @@ function keptInFact(days: number, everySeconds: number, keep: RetentionCounts): 
   return most;
 }
 
-describe('the number of sets that are kept', () => {
+describe('the number of backups that are kept', () => {
   const policies: RetentionCounts[] = [
     { keepLast: 12, daily: 14, weekly: 2 },
     { keepLast: 12, daily: 7, weekly: 4 },
@@ -62,7 +62,7 @@ describe('the quota', () => {
     expect(computeSnapshotBudgets([validator])).toEqual([{ kind: 'instance', most: null, limit: 100, failsOnDay: 9 }]);
   });
 
-  test('is too small for three validators with 12 sets, 14 days and 2 weeks, and the advice fits', () => {
+  test('is too small for three validators with 12 backups, 14 days and 2 weeks, and the advice fits', () => {
     const nodes = [validator, validator, validator];
     const [budget] = computeSnapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
@@ -83,7 +83,7 @@ describe('the quota', () => {
 });
 
 describe('the default', () => {
-  test('keeps all sets where nothing is a snapshot', () => {
+  test('keeps all backups where nothing is a snapshot', () => {
     expect(chooseDefaultRetention([])).toBeUndefined();
   });
 
@@ -93,7 +93,7 @@ describe('the default', () => {
     expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
   });
 
-  test('cannot help where one set of each is too much, and says so', () => {
+  test('says so if even one backup per node exceeds the quota', () => {
     const nodes = Array.from({ length: 40 }, () => validator);
     const [budget] = computeSnapshotBudgets(nodes, chooseDefaultRetention(nodes));
     expect(budget?.failsOnDay).toBe(1);

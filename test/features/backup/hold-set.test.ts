@@ -16,7 +16,7 @@ function fixture(vault: Vault = new MemoryVault()) {
   return { vault, warnings, use, held: async () => [...(await readActiveHolds(vault, set.node, now)).keys()] };
 }
 
-test('a set is held while it is used, and let go afterwards, however that ends', async () => {
+test('a backup is protected from deletion while in use, and released afterwards even on failure', async () => {
   const { use, held } = fixture();
   expect(await use(held)).toEqual([set.seq]);
   expect(await held()).toEqual([]);
@@ -24,7 +24,7 @@ test('a set is held while it is used, and let go afterwards, however that ends',
   expect(await held()).toEqual([]);
 });
 
-test('where nothing can be written the work is done, and it is said', async () => {
+test('on a read-only vault the work is done with a warning', async () => {
   const vault = new MemoryVault();
   vault.putOnce = async () => Promise.reject(new VaultUnavailable('403', ''));
   const { use, warnings } = fixture(vault);

@@ -50,7 +50,7 @@ const writeDumps = (set: 'a' | 'b') =>
   );
 
 describe('importDumps', () => {
-  test('seals dumps as a set, tells the observer of each capture, and then rejects older dumps', async () => {
+  test('imports dumps as a backup, reports progress for each, and then rejects older dumps', async () => {
     const files = await writeDumps('a');
     const observed: string[] = [];
     const backup = await importDumps(ctx, {

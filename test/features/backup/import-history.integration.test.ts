@@ -10,7 +10,7 @@ import { buildToyChain } from '../../support/chain/writer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
-test('importHistory seals the canonical files, warns about the others, and imports only once', async () => {
+test('importHistory stores the canonical files, warns about the others, and imports only once', async () => {
   await using chain = await startChainCli(8);
   const { blocks, hashes } = await buildToyChain(buildBranch(8, 1));
   const toBlock = (block: number) => ({

@@ -42,7 +42,7 @@ test('a vault in a folder has no bucket to look at', async () => {
   expect(await listMessages(configOf('').replace(/s3: \{[^}]*\}/, 'folder: ./vault'))).toEqual([]);
 });
 
-test('a bucket of another account than the config names is told as that, and never written to', async () => {
+test('a bucket in another account than configured is reported, and never written to', async () => {
   const findings = await found(configOf("account: '222222222222'"));
   expect(findings).toMatchObject([
     { level: 'fail', text: 'backups exists, but does not belong to account 222222222222' },

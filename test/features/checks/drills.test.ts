@@ -20,7 +20,7 @@ nodes:
   return drillsCheck.run({ config } as unknown as CheckContext);
 };
 
-test('a node that AWS does not drill is a warning, with what to do', async () => {
+test('a node without restore tests on AWS gets a warning with a remedy', async () => {
   expect(await found(', drills: { every: 30 days }')).toEqual([
     { level: 'ok', text: 'in-rds' },
     {
@@ -31,6 +31,6 @@ test('a node that AWS does not drill is a warning, with what to do', async () =>
   ]);
 });
 
-test('without drills on AWS there is nothing to say', async () => {
+test('reports nothing if restore tests on AWS are off', async () => {
   expect(await found('')).toEqual([]);
 });

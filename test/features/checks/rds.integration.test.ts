@@ -42,7 +42,7 @@ async function found(more = '', hasDefaultKey = true) {
   return (await check.run(context)).map(({ level, text: reported }) => `${level} ${reported}`);
 }
 
-test('sources that are well are told with engine and state', async () => {
+test('healthy databases are listed with engine and state', async () => {
   expect(await found()).toEqual([
     'ok participant: instance ledger-1, postgres 15.8, available',
     'ok mediator: cluster mediator-1, aurora-postgresql 15.8, available',

@@ -44,7 +44,7 @@ describe('the views', () => {
     expect(JSON.parse(text).history).toHaveLength(22);
   });
 
-  test('show a run while it runs, and its backup as soon as it is sealed', async () => {
+  test('show a run in progress, and its backup as soon as it finishes', async () => {
     const { service, read, wait, clock, vault, keys } = await openCopy();
     const steps = createToySteps(
       { vault, keys, now: clock.now },

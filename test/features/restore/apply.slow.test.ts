@@ -290,7 +290,7 @@ describeWithPostgres('restore apply', () => {
     await app.end();
   });
 
-  test('the owner restores without being a superuser, and is told which settings need one', async () => {
+  test('the owner restores without being a superuser, and sees which settings need one', async () => {
     const { plan, options, admin } = await ownedBy('modest', 'modest');
     await admin.query(`ALTER DATABASE modest_app SET log_statement TO 'ddl'`);
     await admin.query(`ALTER DATABASE modest_app SET work_mem TO '5MB'`);
@@ -604,7 +604,7 @@ describeWithPostgres('restore apply', () => {
     await admin.end();
   });
 
-  test('a newer set refuses an older plan', async () => {
+  test('an older plan is refused if a newer backup exists', async () => {
     const { plan, options } = await fixture.target('older');
     await fixture.backup('second');
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({

@@ -76,7 +76,7 @@ test.each([
   ['passed', 0],
   ['failed', 1],
   ['unknown', 3],
-] as const)('a drill on AWS that %s is reported like a local one', async (outcome, exit) => {
+] as const)('a restore test on AWS that %s is reported like a local one', async (outcome, exit) => {
   fake.onStart = async (execution) => {
     execution.enter('Restore');
     execution.succeed({ drillCheck: { outcome, record: await record(outcome), text: 'any' } });
@@ -119,13 +119,13 @@ test('the options for a chain get a warning for another node', async () => {
   expect(stderr).toContain('--binary has no effect');
 });
 
-test('a drill that has only opened files names no recovery time', async () => {
+test('a restore test that only decrypted files reports no recovery time', async () => {
   fake.onStart = async (execution) =>
     execution.succeed({ drillCheck: { outcome: 'passed', record: await record('passed', 0), text: 'any' } });
   expect((await runCli(['drill'], { cwd: folder })).stdout).toContain('Nothing was restored');
 });
 
-test('a refused drill ends with the error from AWS, by its name', async () => {
+test('a refused restore test ends with the error from AWS, by its name', async () => {
   fake.onStart = (execution) => execution.fail('DrillRunning', '{"errorMessage":"a restore test is running already"}');
   await expect(drilled()).rejects.toMatchObject({
     name: 'DrillRunning',
@@ -133,7 +133,7 @@ test('a refused drill ends with the error from AWS, by its name', async () => {
   });
 });
 
-test('a drill that was stopped is not called a backup', async () => {
+test('a stopped restore test is not described as a backup', async () => {
   fake.onStart = (execution) => execution.end('ABORTED');
   await expect(drilled()).rejects.toMatchObject({
     name: 'ExecutionAborted',
@@ -142,7 +142,7 @@ test('a drill that was stopped is not called a backup', async () => {
   });
 });
 
-test('a set with snapshots is not drilled on this machine, which would call it doubtful', async () => {
+test('a backup with snapshots is not restore-tested locally', async () => {
   const fixture = createDrillFixture();
   await fixture.seal('2026-11-01T00:00:00Z');
   const vault = createFolderVault(join(folder, 'vault'));
@@ -159,7 +159,7 @@ test('a set with snapshots is not drilled on this machine, which would call it d
   await expect(drilled()).rejects.toMatchObject({ ...refused, remedy: expect.stringContaining('aws.drills') });
 });
 
-test('a certain set, another vault, or a node that AWS does not drill, is left to this machine', async () => {
+test('the restore test runs locally for a named backup, another vault, or a node that AWS does not test', async () => {
   for (const asked of [{ set: 'toy-1/1' }, { vault: './other' }, { node: 'another' }]) {
     expect(await drilled(asked)).toBeUndefined();
   }

@@ -52,7 +52,7 @@ test('a node that stays healthy passes, and nothing of it is left', async () => 
   await expect(fetch(url)).rejects.toThrow();
 });
 
-test('a node that fails after it was healthy fails the drill, with its last words', async () => {
+test('a node that fails after being healthy fails the restore test, with its last output', async () => {
   const [port = 0] = await reserveFreePorts(1);
   const program = serving(port, `console.error('ahead of the sequencer'); process.exit(3)`);
   const steps = await rehearse(program, `http://127.0.0.1:${port}/`, { staySeconds: 60 });
@@ -79,7 +79,7 @@ test('without an address, the command says itself whether the node is healthy', 
   ]);
 });
 
-test('an interrupted drill ends the node', async () => {
+test('an interrupted restore test stops the node', async () => {
   const [port = 0, closed = 0] = await reserveFreePorts(2);
   const url = `http://127.0.0.1:${port}/health`;
   const end = new AbortController();

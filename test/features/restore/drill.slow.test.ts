@@ -52,7 +52,7 @@ describeWithPostgres('a restore test', () => {
     throw new Error(`no key like ${ending}`);
   };
 
-  test('restores a set in isolation, finds it as it was captured, and measures how long it took', async () => {
+  test('restores a backup in isolation, finds the recorded positions, and measures the time', async () => {
     const result = await drillSet('validator-1', 1, options());
     expect(result.steps.map(({ name, outcome }) => `${name}: ${outcome}`)).toEqual([
       'prove the set: passed',
@@ -80,7 +80,7 @@ describeWithPostgres('a restore test', () => {
     assertMatchesSchema(DrillJson, toDrillJson(report));
   });
 
-  test('leaves signed records that verify proves, however many record at once', async () => {
+  test('concurrent restore tests write signed records that verify', async () => {
     const { vault } = await copied('recorded');
     const result = await drillSet('validator-1', 1, { ...options(), vault });
     const keys = await Promise.all(
@@ -96,7 +96,7 @@ describeWithPostgres('a restore test', () => {
     expect([report.status, report.findings]).toEqual(['proven', []]);
   });
 
-  test('fails when a dump is not what was sealed', async () => {
+  test('fails if a dump differs from the manifest', async () => {
     const { vault, path } = await copied('flipped');
     const file = path(await keyOf(/participant\.dump/));
     const bytes = await readFile(file);
@@ -111,7 +111,7 @@ describeWithPostgres('a restore test', () => {
     expect(running).toBe(0);
   });
 
-  test('cannot tell when the identity does not open what is stored', async () => {
+  test('the result is unknown if the key does not decrypt the backup', async () => {
     const decrypt = createAgeDecryption((await generateAgeIdentity()).identity);
     const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), decrypt });
     expect([outcome, steps.at(-1)?.text]).toEqual(['unknown', expect.stringMatching(/^WrongIdentity/)]);
@@ -124,7 +124,7 @@ describeWithPostgres('a restore test', () => {
       () => ({ startServer: () => Promise.reject(new NoPostgresTools('no initdb', 'Install it.')) }),
       'NoPostgresTools',
     ],
-  ])('cannot tell when %s', async (_, change, name) => {
+  ])('the result is unknown when %s', async (_, change, name) => {
     const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), ...change() });
     expect([outcome, steps.at(-1)?.text.split(':')[0]]).toEqual(['unknown', name]);
   });

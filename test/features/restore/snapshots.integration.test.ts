@@ -124,7 +124,7 @@ beforeEach(async () => {
 });
 
 describe('a restore of snapshots', () => {
-  test('makes copies beside the old instances, waits for them, and tells where they answer', async () => {
+  test('restores into new instances, waits for them, and reports their endpoints', async () => {
     const { copies, positionsUnknown } = await restoreSnapshots(plan, options);
     expect(copies).toEqual([
       {
@@ -217,7 +217,7 @@ describe('a restore of snapshots', () => {
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'RestoreTooSlow' });
   });
 
-  test('tells beforehand what it would make, and makes nothing', async () => {
+  test('a preview lists what would be created, and creates nothing', async () => {
     const previews = await previewSnapshotRestores(plan, options);
     expect(previews).toEqual([
       { component: 'app', identifier: 'db-app-toy-1-1', step: { next: 'restore' } },

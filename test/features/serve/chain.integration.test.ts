@@ -83,7 +83,7 @@ const served = ({ node, ports }: ReturnType<typeof chainServer>) => {
 };
 
 describe('serving a chain', () => {
-  test('follows what is set from the next slot on, without a restart', async () => {
+  test('applies changed settings from the next scheduled time, without a restart', async () => {
     const fixture = chainServer('2026-11-21T01:00Z', { enabled: false, timesADay: 4 });
     served(fixture);
     await fixture.time.pass('2026-11-21T07:00Z');
@@ -103,7 +103,7 @@ describe('serving a chain', () => {
     expect(fixture.pings).toHaveLength(3);
   });
 
-  test('goes on at once while a run takes as much as one may, and then waits for its next slot', async () => {
+  test('runs again at once while runs hit the block limit, and then waits for the schedule', async () => {
     const fixture = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     fixture.long.runs = 3;
     served(fixture);

@@ -69,7 +69,7 @@ describe('a notifying command', () => {
     });
   });
 
-  test('that fails, is missing, or does not read is told apart from one that has told', async () => {
+  test('a command that fails, is missing or ignores its input does not count as notified', async () => {
     const failing = await program('fails', `console.error('no mail server'); process.exitCode = 3;`);
     await expect(failing.send(notice, signal)).rejects.toThrow('it exited with 3');
     const missing = createCommandChannel({ argv: [join(dir, 'none')], cwd: dir, env: {} });
@@ -183,7 +183,7 @@ describe('the board of alarms', () => {
     return { alarms, sent, state, warnings, time, aMinuteLater: () => time.pass('2026-11-21T04:01:00Z') };
   }
 
-  test('tells each occasion once, and the end of it', async () => {
+  test('notifies once when an alarm is raised, and once when it clears', async () => {
     const { alarms, sent } = board();
     for (let n = 0; n < 3; n += 1) await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
     await alarms.raise('RUN_FAILED', 'a', 'slot-2 TypeError', { what: 'down still' }, signal);
@@ -200,13 +200,13 @@ describe('the board of alarms', () => {
     ]);
   });
 
-  test('tells other people’s words as one line, without what steers a terminal', async () => {
+  test('sends external text as one line, without terminal control characters', async () => {
     const { alarms, sent } = board();
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'no database x\u001b[2J\na: sealed' }, signal);
     expect(sent).toEqual([String.raw`a RUN_FAILED raised no database x\u001b[2J\na: sealed`]);
   });
 
-  test('keeps what could not be told, and tells it later in order', async () => {
+  test('keeps unsent notifications, and sends them later in order', async () => {
     const { alarms, sent, state, warnings, aMinuteLater } = board();
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -223,7 +223,7 @@ describe('the board of alarms', () => {
     expect(sent).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
   });
 
-  test('tells at the next start what could not be told, before anything newer, and once', async () => {
+  test('sends unsent notifications at the next start, once, before newer ones', async () => {
     const queue = createJsonStore<readonly Notification[]>(join(dir, 'kept', 'queue.json'));
     const first = board(queue);
     first.state.down = true;
@@ -284,7 +284,7 @@ describe('the board of alarms', () => {
     );
   });
 
-  test('tells a lasting fault once, however often it is started, and then its end', async () => {
+  test('notifies of a lasting fault once across restarts, and then of its end', async () => {
     const file = createJsonStore<KnownAlarms>(join(dir, 'known', 'alarms.json'));
     const started = async () => board(undefined, { before: (await file.read()) ?? {}, file });
     for (const sent of [['a RUN_FAILED raised down'], []]) {
@@ -300,7 +300,7 @@ describe('the board of alarms', () => {
     expect(await file.read()).toBeUndefined();
   });
 
-  test('says once that the next start cannot know what was told', async () => {
+  test('warns once that sent notifications cannot be remembered across a restart', async () => {
     await writeFile(join(dir, 'no-folder'), '');
     const { alarms, sent, warnings } = board(undefined, {
       before: {},
@@ -311,7 +311,7 @@ describe('the board of alarms', () => {
     expect(warnings.filter((line) => line.includes('may send the same notifications again'))).toHaveLength(1);
   });
 
-  test('tells the end of what was raised before a restart, and not its beginning again', async () => {
+  test('after a restart, notifies that an earlier alarm cleared without raising it again', async () => {
     const { alarms, sent } = board();
     alarms.adopt('RUN_FAILED', 'a', 'slot-1 TypeError');
     await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
@@ -321,7 +321,7 @@ describe('the board of alarms', () => {
 });
 
 describe('the check for room', () => {
-  test('wants a fifth more than the last set took, and nothing before there is one', async () => {
+  test('requires 20 percent more space than the last backup took, and none before the first', async () => {
     await assertSpaceForNextSet(dir, undefined, async () => 0);
     await assertSpaceForNextSet(dir, 100, async () => 120);
     await expect(assertSpaceForNextSet(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);

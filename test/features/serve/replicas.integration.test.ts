@@ -17,7 +17,7 @@ import { generateKeys } from '../../support/sets/toy-sets.ts';
 const nodeKey = generatePrivateKey();
 const key = generatePrivateKey();
 
-test('serve tells once that a Lightning node has no replica, also if it goes on alone, and once that it has', async () => {
+test('serve notifies once that a Lightning node has no replica, and once when it has one again', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-replicas-'));
   const folder = join(cwd, 'bitcoin');
   await mkdir(folder);

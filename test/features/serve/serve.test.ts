@@ -161,7 +161,7 @@ describe('serving', () => {
     expect(listNotices()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
   });
 
-  test('runs the newest slot that was missed at once, then each at its time, with retention and the copy after it', async () => {
+  test('runs the newest missed backup at once, then on schedule, each followed by retention and the copy', async () => {
     const { time, ports, done } = server('2026-11-21T06:30Z');
     start([node('a')], ports);
     await time.pass('2026-11-21T08:01Z');
@@ -177,7 +177,7 @@ describe('serving', () => {
     ]);
   });
 
-  test('does not run a slot again that was sealed before a restart, but does what is left after it', async () => {
+  test('after a restart, does not repeat a finished backup but completes the steps after it', async () => {
     const { time, ports, done, runs } = server('2026-11-21T06:30Z', {
       isSealed: async (_, slot) => slot < '2026-11-21T08',
     });
@@ -187,7 +187,7 @@ describe('serving', () => {
     expect(done[0]).toBe('11-21T06:30 a retained');
   });
 
-  test('tries a failed slot again, more and more seldom, until the next one is due; says so once and tells the recovery', async () => {
+  test('retries a failed backup with backoff until the next is due, and notifies once of failure and recovery', async () => {
     let failing = true;
     const backup = async (): Promise<RunResult> => {
       if (failing) throw new TypeError('the database is down');
@@ -222,7 +222,7 @@ describe('serving', () => {
     ]);
   });
 
-  test('of two servers over one vault gives one set for each slot', async () => {
+  test('two servers on one vault make one backup per scheduled time', async () => {
     const vault = new MemoryVault();
     const keys = generateKeys();
     const time = new FakeTime('2026-11-21T06:30Z');
@@ -302,7 +302,7 @@ describe('serving', () => {
     ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
   });
 
-  test('looks at its slot again when the clock goes back within it', async () => {
+  test('rechecks the current scheduled time when the clock goes back', async () => {
     const { time, ports, runs } = server('2026-11-21T07:30Z', { isSealed: async () => false });
     start([node('a')], ports);
     await time.pass('2026-11-21T07:40Z');
@@ -311,7 +311,7 @@ describe('serving', () => {
     expect(runs()).toEqual(['11-21T07:30 a 11-21T04:00', '11-21T05:00 a 11-21T04:00']);
   });
 
-  test('ends when it is told to: the run is aborted and awaited, and that is no alarm', async () => {
+  test('on shutdown, aborts and awaits the run without an alarm', async () => {
     const ended: string[] = [];
     const backup = async (_: string, __: string, signal: AbortSignal): Promise<RunResult> => {
       await time.pause(HOUR, signal).catch(() => ended.push('captures aborted'));
@@ -328,7 +328,7 @@ describe('serving', () => {
     expect(notices).toEqual([]);
   });
 
-  test('looks again when somebody else is at a slot, and calls that no failure', async () => {
+  test('checks again later if another process is running the backup, without an alarm', async () => {
     let turn = 0;
     const backup = async (): Promise<RunResult> => (++turn < 3 ? { outcome: 'running' } : { outcome: 'already' });
     const { time, ports, runs, notices } = server('2026-11-21T04:00Z', { backup });
@@ -338,7 +338,7 @@ describe('serving', () => {
     expect(notices).toEqual([]);
   });
 
-  test('raises RPO_EXCEEDED once when no proven set is young enough, also while a run hangs, and clears it', async () => {
+  test('raises RPO_EXCEEDED once when no verified backup is recent enough, even while a run hangs, and clears it', async () => {
     let hangs = false;
     const backup = async (name: string): Promise<RunResult> => {
       if (hangs) await time.pause(7 * HOUR);
@@ -366,7 +366,7 @@ describe('serving', () => {
     expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
   });
 
-  test('pings as often as it is told while all is well, and lives on when nobody answers', async () => {
+  test('sends heartbeats at the configured interval while healthy, and survives unanswered ones', async () => {
     const logged: string[] = [];
     const ping = () => Promise.reject(new Error('no answer'));
     const { time, ports } = server(
@@ -397,7 +397,7 @@ describe('serving', () => {
 });
 
 describe('serving once', () => {
-  test('does what is due for every node, tells what failed, and ends', async () => {
+  test('runs what is due for every node, reports failures, and exits', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
@@ -434,7 +434,7 @@ describe('serving once', () => {
     expect((await ends).slots.map(({ node }) => node)).toEqual(['a', 'b']);
   });
 
-  test('raises RPO_EXCEEDED if runs fail for too long after a set, and ends it, each in a process of its own', async () => {
+  test('raises RPO_EXCEEDED if runs fail for too long after a backup, and ends it, each in a process of its own', async () => {
     let failing = true;
     const backup = async (): Promise<RunResult> => {
       if (failing) throw new Error('down');
@@ -486,7 +486,7 @@ describe('serving once', () => {
     expect(await ended).toEqual(new TypeError('a bug'));
   });
 
-  test('delivers to members at the start, after each run that seals, and every hour, beside the runs and each other', async () => {
+  test('delivers to members at the start, after each backup, and hourly, without blocking backups', async () => {
     const delivered: string[] = [];
     const deliver = async (signal: AbortSignal) => {
       delivered.push(time.now().toISOString().slice(11, 16));

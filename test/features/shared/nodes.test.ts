@@ -82,7 +82,7 @@ signing: { keyFile: k }
 nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0.0.1:1 }, validators: [{ name: a, rpc: http://10.0.0.2:1 }] }]
 `,
     ],
-  ])('refuses %s by name, which no verb of this version takes', async (_what, text) => {
+  ])('refuses %s by name, since no command supports it', async (_what, text) => {
     await expect(prepare(urls, text)).rejects.toThrow(NotSupportedYet);
   });
 

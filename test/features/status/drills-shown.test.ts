@@ -49,7 +49,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
 const quota = [step('restore the snapshots', 'unknown', 'InstanceQuotaExceeded')];
 const wrong = [step('open identities', 'failed', 'it is cut')];
 
-test('a drill that proved nothing does not hide the one before, of which it says why it failed', async () => {
+test('an inconclusive restore test does not hide the previous one and its failure', async () => {
   const { rows, json } = await shown({ outcome: 'failed', steps: wrong }, { outcome: 'unknown', steps: quota });
   expect(rows).toEqual([
     'drill failed, toy-1/1, 2 d ago: open identities: it is cut',
@@ -58,18 +58,18 @@ test('a drill that proved nothing does not hide the one before, of which it says
   expect(json).toMatchObject({ drill: { outcome: 'failed' }, laterDrill: { outcome: 'unknown' } });
 });
 
-test('a drill that proved something replaces those before', async () => {
+test('a conclusive restore test replaces earlier ones', async () => {
   const drills = [{ outcome: 'failed', steps: wrong } as const, { outcome: 'unknown' } as const];
   const { rows } = await shown(...drills, { outcome: 'passed', set: 2 });
   expect(rows).toEqual(['drill passed, toy-1/2, 1 d ago, recovery took 10 min']);
 });
 
-test('of drills that proved nothing, the newest is shown', async () => {
+test('of several inconclusive restore tests, the newest is shown', async () => {
   const { rows } = await shown({ outcome: 'unknown' }, { outcome: 'unknown', steps: quota, set: 2 });
   expect(rows).toEqual(['drill unknown, toy-1/2, 1 d ago: restore the snapshots: InstanceQuotaExceeded']);
 });
 
-test('says what a drill has not opened, and if it has restored nothing', async () => {
+test('says what a restore test did not decrypt, and whether it restored nothing', async () => {
   const steps = [step('open app', 'passed', '2 GB'), step('open identities', 'unknown', 'not opened: no right')];
   const { rows, json } = await shown({ outcome: 'passed', steps, restored: false });
   expect(rows).toEqual(['drill passed, toy-1/1, 1 d ago, nothing was restored, not opened: identities']);

@@ -18,7 +18,7 @@ const folder = useStatusFolder();
 const withKey = (publicKey: string) =>
   createTestVaultContext({ cwd: folder.resolve() }, { vault: 'vault', publicKey: [publicKey] });
 
-test('sets are listed without a config, and a damaged one does not hide the others', async () => {
+test('backups are listed without a config, and a damaged one does not hide the others', async () => {
   await folder.sealSet('one');
   await folder.sealSet('two');
   await writeFile(folder.resolve(`vault/${getManifestKey('toy-1', 2)}`), '{');
@@ -31,7 +31,7 @@ test('sets are listed without a config, and a damaged one does not hide the othe
   assertMatchesSchema(SetListJson, toSetListJson(list));
 });
 
-test('a set has its receipts, and its signature is checked only against keys that were given', async () => {
+test('a backup has its receipts, and its signature is checked only against keys that were given', async () => {
   await folder.sealSet('one');
   const details = await readSetDetails(await folder.load([SET_NODE]), { set: 'latest' });
   expect(details).toMatchObject({ id: 'toy-1/1', signature: undefined });

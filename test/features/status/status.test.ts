@@ -13,7 +13,7 @@ import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../s
 
 const folder = useStatusFolder();
 
-test('a node is on time for one and a half periods after its last set, and then overdue', async () => {
+test('a node is on time for one and a half periods after its last backup, and then overdue', async () => {
   expect((await readNetworkStatus(await folder.load([SET_NODE]))).status).toBe('NO_SETS');
   await folder.sealSet('one');
   const result = await readNetworkStatus(await folder.load([SET_NODE], { hours: 6 }));
@@ -26,7 +26,7 @@ test('a node is on time for one and a half periods after its last set, and then 
   expect(later).toMatchObject({ status: 'OVERDUE', nodes: [{ overdue: true }] });
 });
 
-test('a damaged manifest is reported, with the set before it as the last one', async () => {
+test('a damaged manifest is reported, with the backup before it as the last one', async () => {
   await folder.sealSet('one');
   await folder.sealSet('two');
   await writeFile(folder.resolve(`vault/${getManifestKey('toy-1', 2)}`), '{');

@@ -59,7 +59,7 @@ describe('a database’s address', () => {
     'docker exec -e PGPASSWORD=hunter2 -i db',
     'kubectl --token=hunter2 exec -i db --',
     'ssh --password hunter2 db',
-  ])('behind the command %s is refused, since it is told in receipts, and the secret is not told', (via) => {
+  ])('a secret in the command %s is refused without being printed, since receipts record the command', (via) => {
     let error = new Error('it was accepted');
     try {
       formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via });

@@ -92,7 +92,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await restored.end();
   });
 
-  test('is told apart from half of one: a cut dump fails', async () => {
+  test('a truncated dump fails the restore', async () => {
     await databases.create('half', 'origin');
     const half = pieces(dump.subarray(0, dump.length / 2));
     await expect(restoreDump(source(), 'half', 'pg_dump-custom', half, options)).rejects.toMatchObject({
@@ -181,7 +181,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(await databases.queryOwnership('template')).toBeUndefined();
   });
 
-  test('is replaced by its owner alone, and it is said what lets another do it', async () => {
+  test('only the owner may replace a database, and the error says how to allow another user', async () => {
     await databases.create('foreign', 'origin');
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE guest LOGIN PASSWORD '${server.password}'`);
@@ -194,7 +194,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await admin.end();
   });
 
-  test('has a server that tells an ordinary user too how much room it has', async () => {
+  test('free space is reported to an ordinary user too', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE lodger LOGIN PASSWORD '${server.password}'`);
     const lodger = await openDatabaseServer({ url: server.url('gone', 'lodger') }, options);

@@ -56,7 +56,7 @@ describe('a chain that is started every hour', () => {
     },
   );
 
-  test('is not run before it is switched on, and then from the next slot on', async () => {
+  test('a chain is backed up only from the first scheduled time after it is enabled', async () => {
     const { vault, start, set, day } = chainFixture(OFF);
     expect(await start('2026-11-24T06:00:00Z')).toMatchObject({ outcome: 'not-due', seq: 0 });
     expect(vault.objects.size).toBe(0);

@@ -43,8 +43,8 @@ async function untilDone(most = 20) {
   throw new Error('never done');
 }
 
-describe('the copies of a set’s snapshots', () => {
-  test('are shared, copied under the second vault’s key with their proofs, ended to be shared, and told of', async () => {
+describe('the copies of a backup’s snapshots', () => {
+  test('are shared, copied with the second vault’s key, unshared, and recorded', async () => {
     expect(await fixture.look()).toMatchObject({ done: false, going: 2, copied: 0 });
     expect(fixture.shared()).toEqual([SECOND, SECOND]);
     fixture.pass(60);
@@ -105,7 +105,7 @@ describe('the copies of a set’s snapshots', () => {
     ]);
   });
 
-  test('prove in the second vault as a note where they lie; another capture’s is a violation', async () => {
+  test('verify in the second vault with a note on their location; a copy of another snapshot fails', async () => {
     await copyMissingVaultObjects(fixture.vault, fixture.second);
     await untilDone();
     const { keys, second } = fixture;
@@ -186,7 +186,7 @@ describe('what is waited for', () => {
     },
   );
 
-  test('is what RDS has no room for at once: four, those of the newest sets first', async () => {
+  test('at most four copies run at once, newest backups first', async () => {
     for (const slot of ['two', 'three']) await fixture.seal(slot);
     expect(await fixture.look()).toMatchObject({ going: 4, waiting: 2 });
     expect(new Set(fixture.copies().map((copy) => tagsOf(copy)['ledgerhold:set']))).toEqual(
@@ -201,7 +201,7 @@ describe('what is waited for', () => {
     expect(await fixture.look(0)).toMatchObject({ done: true, waitSeconds: 0, going: 2 });
   });
 
-  test('is nothing of a set that has expired, nor of one whose tombstone is written though its references are there', async () => {
+  test('snapshots of an expired or expiring backup are not copied', async () => {
     const { vault, keys, now } = fixture;
     const stored = await requireSetBySelector(vault, 'toy-1/1');
     const janitor = { remove: async () => false, sweepUnfinished: async () => 0 };
@@ -297,7 +297,7 @@ describe('what will not heal', () => {
     await fails(new RegExp(`${reference.id} was deleted before it was copied`));
   });
 
-  test('is a snapshot that is not the one that was sealed', async () => {
+  test('a snapshot that differs from the manifest is a fault', async () => {
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.TagList = [];
     await fails(/not the one that was sealed/);
@@ -344,7 +344,7 @@ describe('what will not heal', () => {
     await fails(/AccessDenied/, /^Deploy both stacks/);
   });
 
-  test('is a copy that is not there after 4 h; what stands still for 45 min is told before', async () => {
+  test('a copy is reported after 45 minutes without progress, and fails after 4 hours', async () => {
     fixture.there.state.course = () => holdStatus('creating', 40);
     for (const minutes of [0, 44, 2]) {
       await fixture.look();
@@ -360,7 +360,7 @@ describe('what will not heal', () => {
     await expect(fixture.look()).rejects.toMatchObject({ message: expect.stringMatching(/286 minutes after.*1 more/) });
   });
 
-  test('is a set that was sealed 16 h ago and is still without its copies, though they are on their way', async () => {
+  test('a backup that lacks its copies after 16 hours is a fault, even if they are in progress', async () => {
     fixture.there.state.course = () => holdStatusThen(3 * 3600, 'creating', holdStatus('available'));
     fixture.pass(16 * 3600);
     expect(await fixture.look(0)).toMatchObject({ done: true, going: 2 });

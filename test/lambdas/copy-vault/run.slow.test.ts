@@ -65,7 +65,7 @@ const under = (prefix: string) =>
   );
 
 describe('a turn of the copy', () => {
-  test('that has the time for it gives the second vault everything, proven offline by the public key', async () => {
+  test('with enough time, copies everything to the second vault, which verifies offline', async () => {
     const { vault, second, turn, notes } = fixture();
     await backUp(vault, 1, 2);
     const first = await turn();
@@ -95,7 +95,7 @@ describe('a turn of the copy', () => {
     expect((await proof(second)).status).toBe('proven');
   });
 
-  test('killed between any two calls that change something leaves whole sets only, and the next one ends the work', async () => {
+  test('a run killed between any two writes leaves only complete backups, and the next run finishes', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     s3.log.length = 0;

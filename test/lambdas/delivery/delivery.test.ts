@@ -69,7 +69,7 @@ describe('a look at the members of a deployed network', () => {
     expect(gauges).toMatchObject({ 'MemberLag folder': 7200, 'MemberLag moved': 7200, 'MemberLag lacking': 7200 });
   });
 
-  test('tells how many are badly off, damaged registrations among them', async () => {
+  test('counts the unhealthy members, including damaged registrations', async () => {
     const { history, join, look, turn, gauges, storeOf, later, vault } = createDeployedDelivery();
     await join('fine', 'refusing', 'lagging', 'edited');
     later(60);

@@ -97,7 +97,7 @@ describe('a turn that a member does not answer', () => {
 });
 
 describe('a turn goes on with what came while it was at work', () => {
-  test('a seal while it read back, once', async () => {
+  test('a backup that finished during the read-back is delivered once', async () => {
     const { history, joinReadable, turn, storeOf, held, shared } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await joinReadable('bank-a');

@@ -12,8 +12,8 @@ beforeEach(async () => {
 
 const outcomes = async () => (await fixture.newest())?.steps.map(({ name, outcome }) => `${name}: ${outcome}`);
 
-describe('a drill on AWS', () => {
-  test('restores the newest set into the isolated network, checks it, records it, and leaves nothing', async () => {
+describe('a restore test on AWS', () => {
+  test('restores the newest backup into the isolated network, checks it, records it, and leaves nothing', async () => {
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ set: 'toy-1/1', outcome: 'passed', network: 'toy-net' });
     expect(await outcomes()).toEqual([
@@ -39,7 +39,7 @@ describe('a drill on AWS', () => {
     ]);
   });
 
-  test('keeps its set from retention', async () => {
+  test('protects its backup from retention', async () => {
     await fixture.drill();
     expect([...(await readActiveHolds(fixture.vault, 'toy-1', fixture.now())).keys()]).toEqual([1]);
     fixture.days(1);
@@ -133,7 +133,7 @@ describe('after a failure', () => {
     expect(leaving).toBeGreaterThan(5);
   });
 
-  test('of the deletion, as after a stopped run, the next run removes what is left, although no drill is due', async () => {
+  test('after a failed cleanup, the next run removes the leftovers even if no restore test is due', async () => {
     const clean = fixture.steps['drillClean'];
     if (clean === undefined) throw new Error('there is no such step');
     const stopped = async (input: never, signal: AbortSignal) => {
@@ -153,7 +153,7 @@ describe('after a failure', () => {
 });
 
 describe('a schedule', () => {
-  test('asks every day, and gets a drill when the last one is old, or did not pass', async () => {
+  test('the daily check starts a restore test if the last one is old or failed', async () => {
     const frequent = createDrillFixture({ everyDays: 3 });
     await frequent.seal('2026-11-01T00:00:00Z');
     const numbers: number[] = [];
@@ -173,7 +173,7 @@ describe('a schedule', () => {
     expect(numbers).toEqual([1, 1, 1, 2, 3, 3]);
   });
 
-  test('gets none while there is no set, and a person hears why', async () => {
+  test('no restore test starts without a backup, and a manual request gets the reason', async () => {
     const empty = createDrillFixture();
     await empty.drill();
     expect(await empty.newest()).toBeUndefined();
@@ -181,7 +181,7 @@ describe('a schedule', () => {
   });
 });
 
-test('a second drill of the node is refused, and the first one keeps its copies', async () => {
+test('a second restore test of the node is refused, and the first one keeps its copies', async () => {
   fixture.running('first', 'toy-1');
   fixture.days(0.01);
   await expect(fixture.drill('person')).rejects.toMatchObject({
@@ -194,7 +194,7 @@ test('a second drill of the node is refused, and the first one keeps its copies'
   expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
 });
 
-test('a drill that began before a deployment brought the opening of files goes on', async () => {
+test('a restore test that started before an upgrade added decryption continues', async () => {
   const definition = loadBuiltWorkflow('drill');
   const { States } = definition;
   const opening = 'Component by component';

@@ -37,7 +37,7 @@ const replace = ({ vault: { objects } }: DrillFixture, key: string, bytes: Buffe
 const stepOf = async (fixture: DrillFixture, component: string) =>
   (await fixture.newest())?.steps.find(({ name }) => name === `open ${component}`);
 
-describe('a drill on AWS that may decrypt', () => {
+describe('a restore test on AWS that may decrypt', () => {
   test('opens the identities beside the restored databases', async () => {
     const fixture = await createFixtureWith();
     await fixture.drill();
@@ -85,7 +85,7 @@ describe('a drill on AWS that may decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome, text: expect.stringContaining(text) });
   });
 
-  test('opens a set without snapshots, and does not say that it has restored it', async () => {
+  test('decrypts a backup without snapshots, and does not claim to have restored it', async () => {
     const fixture = await createFixtureWith({ dumps: true });
     await fixture.drill();
     const record = await fixture.newest();
@@ -128,7 +128,7 @@ describe('a drill on AWS that may decrypt', () => {
   });
 });
 
-describe('a drill on AWS that may not decrypt', () => {
+describe('a restore test on AWS that may not decrypt', () => {
   test('passes, and names what it has not opened', async () => {
     const fixture = await createFixtureWith({ opens: false });
     await fixture.drill();
@@ -139,7 +139,7 @@ describe('a drill on AWS that may not decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'unknown', text });
   });
 
-  test('fails all the same if the stored bytes are not those that were sealed', async () => {
+  test('still fails if the stored bytes differ from the manifest', async () => {
     const fixture = await createFixtureWith({ opens: false });
     const { key, bytes } = await fileOf(fixture, 'identities');
     replace(fixture, key, bytes.subarray(0, -5));
@@ -147,7 +147,7 @@ describe('a drill on AWS that may not decrypt', () => {
     expect(await fixture.newest()).toMatchObject({ outcome: 'failed' });
   });
 
-  test('has nothing to do for a set without snapshots', async () => {
+  test('has nothing to do for a backup without snapshots', async () => {
     const fixture = await createFixtureWith({ opens: false, dumps: true });
     await fixture.drill();
     expect(await fixture.newest()).toBeUndefined();

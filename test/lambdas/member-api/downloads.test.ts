@@ -96,7 +96,7 @@ describe('the history of a chain, to the operator', () => {
     expect(await fixture.call(OPERATOR, 'GET', download(3, cited.key))).toMatchObject({ status: 404 });
   });
 
-  test('that is not as it was sealed has no URL, and the log has why', async () => {
+  test('a file that differs from the manifest gets no download URL, and the reason is logged', async () => {
     for (const spoil of [
       { key: 'chain/consortium/slot-1-block-0-0.rlp', bytes: undefined },
       { key: 'chain/consortium/slot-1-block-0-0.rlp', bytes: Buffer.from('longer than it was') },

@@ -65,7 +65,7 @@ describe('a member that leaves', () => {
     expect((await removed.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);
   });
 
-  test('without having registered is told so', async () => {
+  test('leaving without being registered returns an error that says so', async () => {
     expect(await leave(createApiFixture())).toMatchObject({ status: 404, json: { error: { name: 'NotRegistered' } } });
   });
 });
@@ -78,7 +78,7 @@ describe('a member that the operator has taken out', () => {
     return fixture;
   };
 
-  test('reads no history from then on, and is not told how far the chains are', async () => {
+  test('a member that left can read neither the history nor the chains’ heights', async () => {
     const fixture = await takenOut();
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     expect(await fixture.call(BANK_A, 'GET', `${one}/history`)).toMatchObject(refused);

@@ -31,7 +31,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ ...json, totals: { files: 0 }, behind: [] });
   });
 
-  test('says again what it has said, and nothing is registered anew', async () => {
+  test('repeating a registration registers nothing new', async () => {
     const fixture = createApiFixture();
     const first = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect(await fixture.call(BANK_A, 'PUT', put, BUCKET)).toEqual(first);
@@ -180,7 +180,7 @@ describe('a member that changes its entry', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json.checkWanted).toBe(false);
   });
 
-  test('that has registered nothing is told so', async () => {
+  test('an unregistered member gets an error that says so', async () => {
     const fixture = createApiFixture();
     for (const [method, url] of [
       ['GET', one],

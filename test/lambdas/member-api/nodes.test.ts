@@ -11,7 +11,7 @@ import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 const URL = '/nodes/consortium/backup';
 
 describe('the backup of a chain', () => {
-  test('is what the configuration says, until the operator sets it; each change is a version', async () => {
+  test('follows the config until the operator changes it, and each change is a new version', async () => {
     const fixture = createApiFixture();
     const initial = (await fixture.call(OPERATOR, 'GET', URL)).json;
     expect(initial).toEqual({
@@ -36,7 +36,7 @@ describe('the backup of a chain', () => {
     expect(await fixture.call(OPERATOR, 'GET', URL)).toEqual(put);
   });
 
-  test('set twice at once ends with both changes', async () => {
+  test('two concurrent changes are both applied', async () => {
     const fixture = createApiFixture();
     await Promise.all([{ enabled: true }, { timesADay: 3 }].map((body) => fixture.call(OPERATOR, 'PATCH', URL, body)));
     expect((await fixture.call(OPERATOR, 'GET', URL)).json).toMatchObject({ enabled: true, timesADay: 3, version: 2 });
@@ -49,7 +49,7 @@ describe('the backup of a chain', () => {
     ['PATCH', {}],
     ['PATCH', { timesADay: 0 }],
     ['PATCH', { enabled: true, every: 60 }],
-  ])('is not set by %s of %j', async (method, body) => {
+  ])('is not changed by %s of %j', async (method, body) => {
     const fixture = createApiFixture();
     expect((await fixture.call(OPERATOR, method, URL, body)).status).toBe(400);
     expect(fixture.vault.objects.size).toBe(0);
@@ -90,7 +90,7 @@ describe('the backup of a chain', () => {
     expect((await fixture.call(OPERATOR, 'GET', URL)).status).toBe(500);
   });
 
-  test('tells what its run is at: its slot, its step, and the newest file that is done', async () => {
+  test('reports a run’s scheduled time, current step and newest finished file', async () => {
     const fixture = createApiFixture();
     const { vault } = fixture;
     const clock = { now: () => new Date() };

@@ -94,7 +94,7 @@ async function readableFixture() {
 }
 
 describe('what was read back at a member', () => {
-  test('is told to it with the key of what was found there, and nothing of what was read at another destination', async () => {
+  test('a member sees the read-back result for its current destination only, with the affected key', async () => {
     const { call, prove, leave, registered } = await readableFixture();
     const getReadBack = async () => (await call(BANK_A, 'GET', '/members/bank-a')).json.readBack;
     expect(await getReadBack()).toBeNull();
@@ -178,7 +178,7 @@ describe('the history', () => {
   });
 });
 
-test('the status of a member is told also where one of the chains is damaged, without that one', async () => {
+test('a member’s status omits a damaged chain and shows the others', async () => {
   const fixture = createApiFixture();
   await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
   await new ToyHistory(fixture.vault).seal(Buffer.from('a'));

@@ -119,7 +119,7 @@ describe('a database that cannot be captured', () => {
     await expect(ask(THREE, async (key) => key === DEFAULT_KEY)).rejects.toMatchObject({ name: 'SourceUnusable' });
   });
 
-  test('is not one that RDS does not tell of now: the step is tried again', async () => {
+  test('a temporary RDS failure is retried, not reported as a missing database', async () => {
     const { rds, ask } = await account();
     rds.onCall(() => ({ code: 'Throttling' }));
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'RdsUnavailable' });

@@ -300,7 +300,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
-  test('that has seen no set yet tells no age, and that is an alarm', async () => {
+  test('without any backup the watchdog reports no age, which raises an alarm', async () => {
     fixture.now = new Date('2026-11-01T08:20:00Z');
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());

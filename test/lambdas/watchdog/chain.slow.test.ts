@@ -196,7 +196,7 @@ describe('the watchdog over a chain', () => {
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
-  test('a stall is over with the next run that is sealed', async () => {
+  test('a stall alarm clears with the next finished backup', async () => {
     history.stall();
     await history.run('2026-11-01T08:02:00Z').catch(() => {});
     history = await createHistoryRunner({ ...history, network: 'toy-net', now: () => fixture.now }, 10);

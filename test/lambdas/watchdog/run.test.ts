@@ -154,7 +154,7 @@ describe('a turn of the watchdog', () => {
     expect(values.has('KeysEndangered')).toBe(false);
   });
 
-  test('holds no set for proven whose key is not the one that KMS gives', async () => {
+  test('does not count a backup as verified if its key is not the one in KMS', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -163,7 +163,7 @@ describe('a turn of the watchdog', () => {
     expect(values.get('Damages toy-1')).toBe(1);
   });
 
-  test('goes back to an older set that is proven', async () => {
+  test('goes back to an older backup that is verified', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', '2026-11-01T04:00:00Z');
     await seal(vault, 'toy-1', SLOT);
@@ -215,7 +215,7 @@ describe('a turn of the watchdog', () => {
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 
-  test('finds the secret of the identities behind a quarter of an hour after the set, and not before', async () => {
+  test('reports an outdated identities secret 15 minutes after the backup, and not before', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
@@ -238,7 +238,7 @@ describe('a turn of the watchdog', () => {
     expect(await at('2026-11-01T08:20:00Z', 'two')).toBe(0);
   });
 
-  test('tells how long ago the newest drill ended that is signed by the key, and how', async () => {
+  test('reports the age and result of the newest signed restore test', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const drill = {

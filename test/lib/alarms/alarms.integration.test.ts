@@ -30,7 +30,7 @@ describe('the alarms of a network', () => {
     expect(new Set(made.alarms.map(({ AlarmName }) => AlarmName)).size).toBe(made.alarms.length);
   });
 
-  test('are told apart where a node and a component could be read as another node and component', () => {
+  test('alarm names stay distinct when node and component names are ambiguous', () => {
     const { alarms } = createWatchedStack('acme', { x: ['y-z'], 'x-y': ['z'] });
     const names = alarms.map(({ AlarmName }) => AlarmName).filter((each) => parseAlarmKind(each) === 'RPO_EXCEEDED');
     expect(names.toSorted()).toEqual(['ledgerhold-acme_x-y_z_RPO_EXCEEDED', 'ledgerhold-acme_x_y-z_RPO_EXCEEDED']);
@@ -66,7 +66,7 @@ describe('the alarms of a network', () => {
     }
   });
 
-  test('are all told to one topic, encrypted and over TLS, that CloudWatch may speak to', () => {
+  test('all alarms go to one encrypted, TLS-only topic that CloudWatch may publish to', () => {
     const topic = made.idOf(made.backup.watch.topics.all.topicArn);
     for (const { AlarmActions } of made.alarms) expect(JSON.stringify(AlarmActions[0])).toBe(topic);
     made.template.allResourcesProperties('AWS::SNS::Topic', { KmsMasterKeyId: Match.anyValue() });
@@ -117,7 +117,7 @@ describe('the watchdog', () => {
     made.template.hasResourceProperties('AWS::Lambda::Function', { Timeout: 280 });
   });
 
-  test('is told the key of the identities’ secrets, as deployed, and may look at it', () => {
+  test('the watchdog gets the key of the identities’ secrets, and may describe it', () => {
     const [schedule] = Object.values(made.template.findResources('AWS::Scheduler::Schedule', ofWatchdog));
     const key = made.idOf(made.backup.storage.identitiesKey.keyArn);
     expect(made.backup.watch.watchdog.step.input.parse(inputOf(schedule?.['Properties'])).keys).toEqual([key]);

@@ -132,7 +132,7 @@ describe('a chain on AWS', () => {
   test.each([
     ['s3, kms, secretsmanager', []],
     ['s3, kms, secretsmanager, states', [BANK]],
-  ])('in a private network tells which endpoints it calls: %s', (services, members) => {
+  ])('in a private network, lists the VPC endpoints that it calls: %s', (services, members) => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const { template: inside } = appOf(chain({ vpc }), { members });
     const endpoints = services.split(', ').map((service) => `com.amazonaws.eu-central-1.${service}`);

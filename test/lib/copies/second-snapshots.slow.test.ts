@@ -99,7 +99,7 @@ describe('the role that copies snapshots in the second account', () => {
     ]);
   });
 
-  test('uses the first account’s keys to open and the second vault’s to seal, through RDS, and grants to services alone', () => {
+  test('decrypts with the first account’s keys and encrypts with the second vault’s, only through RDS', () => {
     const ofKeys = own.filter(({ Action }) => [Action].flat().every((action) => action.startsWith('kms:')));
     expect(ofKeys).toHaveLength(3);
     for (const { Condition } of ofKeys) {

@@ -110,7 +110,7 @@ describe('the stack of the second vault', () => {
     );
   });
 
-  test('lets one role of the first account add, read and list, another tell where copies lie, and nobody do anything else', () => {
+  test('one role of the first account may add, read and list, another may record copies, and nothing else is allowed', () => {
     expect(listActions(allowed.filter(({ Sid = '' }) => Sid.startsWith('Filler')))).toEqual([
       's3:AbortMultipartUpload',
       's3:GetObject',
@@ -238,7 +238,7 @@ describe('IAM, with the policies of both accounts', () => {
     },
   );
 
-  test('lets the role that has snapshots copied say once where a copy lies, and add or take nothing else', async () => {
+  test('the snapshot role may record a copy’s location once, and write or delete nothing else', async () => {
     const own = policyOf(listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
     const copy = { principal: COPIER, policy: own, key: 'sets/one/runs/slot/1/copies/participant.json' };
     expect(await may('s3:PutObject', once, copy)).toBe(true);

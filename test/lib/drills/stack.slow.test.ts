@@ -37,7 +37,7 @@ const { stacks, own } = appOf({ every: '30 days' });
 if (own === undefined) throw new Error('there is no stack of drills');
 const template = Template.fromStack(own);
 
-describe('drills on AWS', () => {
+describe('restore tests on AWS', () => {
   test('are a protected stack of their own, only where the config wants them and a node is in RDS', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Drills', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
@@ -67,7 +67,7 @@ describe('drills on AWS', () => {
     ).toEqual([['cron(0 1 * * ? *)', { asked: { node: 'one', by: 'schedule' } }]]);
   });
 
-  test('have alarms for a drill that failed, is overdue or was not finished', () => {
+  test('have alarms for a restore test that failed, is overdue or was not finished', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     expect(alarms.map(({ AlarmName, Threshold }) => [AlarmName, Threshold]).sort()).toEqual([
       ['ledgerhold-acme_DRILL_UNFINISHED_ExecutionsAborted', 0],
@@ -93,11 +93,11 @@ describe('an alarm', () => {
     return evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(point));
   };
 
-  test('is raised by a drill that did not pass', () => {
+  test('is raised by a restore test that did not pass', () => {
     expect([0, 1].map((value) => after('DRILL_FAILED', 'DrillFailed', value))).toEqual(['OK', 'ALARM']);
   });
 
-  test('is raised if the last drill is too old, or there is none', () => {
+  test('is raised if the last restore test is too old, or there is none', () => {
     const days = [29, 31, undefined].map((count) => count && count * 86_400);
     expect(days.map((value) => after('DRILL_OVERDUE', 'DrillAge', value))).toEqual(['OK', 'ALARM', 'ALARM']);
   });
@@ -145,7 +145,7 @@ describe('the isolated network', () => {
   });
 });
 
-describe('the roles of a drill', () => {
+describe('the roles of a restore test', () => {
   let iam: Iam;
   beforeAll(() => {
     // An app that has not been synthesized yet: what is in another stack is then still named by its path.
@@ -181,7 +181,7 @@ describe('the roles of a drill', () => {
     expect(await judge('DrillRestore', action, arn('subgrp', 'private'), ask('acme'))).toBe(false);
   });
 
-  test('read in the vault all that a drill asks for', async () => {
+  test('may read everything in the vault that a restore test needs', async () => {
     const fixture = createDrillFixture();
     await fixture.seal('2026-11-01T00:00:00Z');
     await fixture.drill();

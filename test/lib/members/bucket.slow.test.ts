@@ -80,7 +80,7 @@ describe('a member’s bucket', () => {
     expect(synth((stack) => new MemberBucket(stack, 'Destination', props))).not.toThrow();
   });
 
-  test('would not satisfy cdk-nag without what is said here', () => {
+  test('fails cdk-nag without its acknowledgements', () => {
     expect(synth((stack) => new Bucket(stack, 'Destination'))).toThrow('AwsSolutions-S10');
   });
 });

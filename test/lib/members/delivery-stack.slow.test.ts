@@ -55,7 +55,7 @@ describe('deliveries on AWS', () => {
     }
   });
 
-  test('start after each seal of a chain, where there are members', () => {
+  test('deliveries start after each chain backup, if there are members', () => {
     const machine = /states:.*stateMachine:ledgerhold-acme_Deliveries/;
     const sealing = (all: typeof stacks) =>
       all.flatMap((stack) =>
@@ -78,7 +78,7 @@ describe('deliveries on AWS', () => {
     }
   });
 
-  test('have alarms for members that are badly off, one of which tells that nobody looks', () => {
+  test('there are alarms for unhealthy members, and for missing checks', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     expect(alarms.map(({ AlarmName, TreatMissingData }) => [AlarmName, TreatMissingData]).sort()).toEqual([
       ['ledgerhold-acme_BACKFILL_STALLED', 'ignore'],
@@ -87,7 +87,7 @@ describe('deliveries on AWS', () => {
     ]);
   });
 
-  test('tell a lag by the first look that finds it, and that nobody has looked for three hours', () => {
+  test('a lag alarms at the first check that finds it, and missing checks after three hours', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     const alarm = alarms.find(({ AlarmName }) => AlarmName.endsWith('MEMBER_LAGS')) as AlarmProperties;
     const found = (value: number): Datapoint => {

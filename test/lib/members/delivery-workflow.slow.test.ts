@@ -90,7 +90,7 @@ describe('the delivery to one member', () => {
   });
 });
 
-test('an execution is named once a minute, within what Step Functions takes, and tells whose it is', async () => {
+test('an execution’s name has the member and the minute, within the limits of Step Functions', async () => {
   const longest = 'x'.repeat(40);
   const name = buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'));
   expect(name).toBe(`${longest}_20261129T1234`);

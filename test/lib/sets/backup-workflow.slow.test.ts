@@ -109,7 +109,7 @@ const failing =
   };
 
 describe('a backup', () => {
-  test('claims, plans, captures wave after wave, seals, and ends with what was sealed', async () => {
+  test('claims the run, plans, backs up stage by stage, and returns the finished backup', async () => {
     const { calls, run } = backup();
     const state = await run();
     expect(state).toMatchObject({ run: input, sealManifest: { set: 'validator-1/1', verdict: 'proven' } });
@@ -121,7 +121,7 @@ describe('a backup', () => {
     }
   });
 
-  test('ends every capture of a wave before any of the next starts', async () => {
+  test('finishes every component of a stage before the next stage starts', async () => {
     const { calls, run } = backup(undefined, 'taken', 3);
     await run();
     for (const [index, wave] of WAVES.slice(1).entries()) {
@@ -139,7 +139,7 @@ describe('a backup', () => {
     expect(calls.filter((call) => call === 'poll participant')).toHaveLength(5);
   });
 
-  test.each(['sealed', 'running'])('does nothing more at a slot that is %s', async (outcome) => {
+  test.each(['sealed', 'running'])('does nothing more if the scheduled run is %s', async (outcome) => {
     const { calls, run } = backup(undefined, outcome);
     expect(await run()).toEqual({ run: input, claimSlot: { run: input, outcome, fence: 1, set: '' } });
     expect(calls).toEqual(['claim exec-1']);
@@ -188,7 +188,7 @@ describe('a failure', () => {
     ['promote', new PromotionOvertaken('a secret', 'a version')],
   ];
 
-  test.each(faults)('of %s is told once, and ends the run as itself', async (at, error) => {
+  test.each(faults)('a failure of %s is recorded once, and fails the run with the same error', async (at, error) => {
     const { calls, failures, run } = backup(failing(at, error));
     await expect(run()).rejects.toBe(error);
     expect(calls.filter((call) => call === at)).toHaveLength(1);
@@ -198,7 +198,7 @@ describe('a failure', () => {
     expect(calls.includes('promote')).toBe(at === 'promote');
   });
 
-  test('in one wave lets no later wave start', async () => {
+  test('a failure in one stage starts no later stage', async () => {
     const { calls, run } = backup(failing('poll app', new CaptureFailed('pg_dump died', 'Look.')));
     await expect(run()).rejects.toThrow('pg_dump died');
     expect(calls).not.toContain('start participant');
@@ -211,7 +211,7 @@ describe('a failure', () => {
     expect(calls).toEqual(['claim exec-1']);
   });
 
-  test('that cannot be told is still what the run ends with', async () => {
+  test('a failure that cannot be recorded still fails the run', async () => {
     const error = new CaptureFailed('pg_dump died', 'Look.');
     const { calls, run } = backup((call) => {
       if (call === 'poll app') throw error;

@@ -94,7 +94,7 @@ describe('its tasks', () => {
     template = Template.fromStack(made.stack);
   });
 
-  test('are as large as configured, and are told where the vault is and no secret', () => {
+  test('tasks have the configured size, and get the vault’s address but no secret', () => {
     template.hasResourceProperties('AWS::ECS::TaskDefinition', {
       Cpu: '512',
       Memory: '4096',
@@ -128,7 +128,7 @@ describe('its tasks', () => {
       .sort();
   const child = (id: string) => made.backup.dumps?.node.findChild('sync-1').node.findChild(id) as Role;
 
-  test('may write their own dumps and signs of life, seal, and read their secrets; not open, list others, or delete', () => {
+  test('tasks may write their dumps and heartbeats, encrypt, and read their secrets, but not decrypt, list others or delete', () => {
     expect(actionsOf(child('TaskRole'))).toEqual([
       'kms:Decrypt',
       'kms:GenerateDataKey',

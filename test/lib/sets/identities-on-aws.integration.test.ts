@@ -124,7 +124,7 @@ const gone = () => new ResourceNotFoundException({ message: 'gone', $metadata: {
 const current = ({ secrets }: ReturnType<typeof deployed>) => secrets.holderOf(SECRET, 'AWSCURRENT');
 
 describe('identities of a deployed node', () => {
-  test('become current when their set is sealed, and the receipt says which version they are', async () => {
+  test('become current when their backup finishes, and the receipt has their version', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     expect(await fixture.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
@@ -169,7 +169,7 @@ describe('identities of a deployed node', () => {
     expect([...fixture.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
   });
 
-  test('stay current while later sets have none, and are followed by the next that come', async () => {
+  test('stay current while later backups have none, until new ones arrive', async () => {
     const fixture = deployed();
     const identities = fixture.validator.says;
     await fixture.backup('s1');
@@ -182,7 +182,7 @@ describe('identities of a deployed node', () => {
     expect(await fixture.backup('s3')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
   });
 
-  test('that cannot be copied into the secret are in the set, and cost no database its backup', async () => {
+  test('stay in the backup if copying them to the secret fails, and the databases are still backed up', async () => {
     const fixture = deployed();
     fixture.secrets.mock.on(PutSecretValueCommand).rejects(gone());
     expect(await fixture.backup('s1')).toMatchObject({
@@ -192,14 +192,14 @@ describe('identities of a deployed node', () => {
     expect(await fixture.notesOf('s1')).toMatchObject({ class: 'plaintext' });
   });
 
-  test('that are kept elsewhere are asked of nobody, and the set says where', async () => {
+  test('are not fetched if they are kept elsewhere, and the backup says where', async () => {
     const fixture = deployed({ keptIdentities: { keptElsewhere: 'in the safe' } });
     expect(await fixture.backup('s1')).toMatchObject({ sealManifest: { verdict: 'proven' } });
     expect(await fixture.notesOf('s1')).toEqual({ absent: 'kept-elsewhere', why: 'in the safe' });
     expect(fixture.asked).toEqual([]);
   });
 
-  test('stay a candidate when the set is not sealed', async () => {
+  test('do not become current if the backup does not finish', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     fixture.readings['app'] = buildReading('app', 'seen', 99);
@@ -244,7 +244,7 @@ describe('the promotion', () => {
     expect(current(fixture)).toBe(newest);
   });
 
-  test('believes no receipt and no manifest but those that were sealed', async () => {
+  test('trusts only receipts and manifests of finished backups', async () => {
     const fixture = deployed();
     const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };

@@ -113,7 +113,7 @@ function deployed(
 }
 
 describe('the keys of a MultiChain node in a stack', () => {
-  test('are in a proven set, and in the node’s secret from then on', async () => {
+  test('are in a verified backup, and in the node’s secret from then on', async () => {
     const { chain, keys } = makeNetwork(20);
     await using node = await startOwner({ chain, keys });
     const { vault, seen, backup, receipt, current } = deployed(node);

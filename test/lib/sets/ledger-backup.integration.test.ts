@@ -120,7 +120,7 @@ describe('a step', () => {
     ).toEqual(actions.toSorted());
   });
 
-  test('seals with the envelope key and does not open with it', () => {
+  test('may encrypt with the envelope key, but not decrypt', () => {
     const envelope = Stack.of(backup).resolve(backup.storage.envelopeKey.keyArn);
     const used = template.findResources('AWS::IAM::Policy');
     const rights = Object.values(used)

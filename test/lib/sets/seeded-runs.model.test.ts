@@ -165,7 +165,7 @@ async function heal(fixture: SeededFixture, slot: string) {
   expect(await holdLaws(fixture)).toBe(2);
 }
 
-test('whatever fails, no snapshot is made before its predecessors were seen, and every set is whole', async () => {
+test('whatever fails, snapshots are taken in order and every backup is complete', async () => {
   for (const seed of seeds) {
     try {
       await live(seed);

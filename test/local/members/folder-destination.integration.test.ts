@@ -75,7 +75,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
   };
   const put = ({ destination }: { destination: Destination }) => destination.put(item, nobody, AbortSignal.any([]));
 
-  test('goes to nobody if it is missing or is not what was sealed', async () => {
+  test('a file that is missing or differs from the manifest is not delivered', async () => {
     for (const [there, name] of [
       [undefined, 'NoSuchKey'],
       [Buffer.from('as it was forged'), 'HistoryDamaged'],
@@ -223,7 +223,7 @@ describe('a folder that is changed after its check', () => {
   });
 });
 
-test('a member’s full disk is told in words for the member, and any other refusal is not', () => {
+test('a full disk gets a message for the member, and other errors are passed on', () => {
   const refused = (code: string) =>
     new VaultUnavailable('v', 'shorten `retention`', { cause: Object.assign(new Error(code), { code }) });
   for (const code of ['ENOSPC', 'EDQUOT']) {

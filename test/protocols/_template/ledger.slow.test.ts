@@ -54,7 +54,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is looked at, backed up, proved and shown', async () => {
+  test('is checked, backed up, verified and shown', async () => {
     expect(await cli('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await cli('backup')).toMatchObject({ ok: true, code: 'SEALED', set: 'node-1/1', verdict: 'proven' });
     expect(await cli('verify', '--deep')).toMatchObject({ ok: true, code: 'PROVEN_DEEP' });
@@ -64,7 +64,7 @@ nodes:
     });
   });
 
-  test('is restored: in a drill, its keys to a file, its databases in place', async () => {
+  test('is restored in a restore test, its keys to a file, and its databases in place', async () => {
     expect(await cli('drill')).toMatchObject({ code: 'DRILL_PASSED' });
     expect(await cli('restore', '--only', 'keys', '--to', 'keys.json')).toMatchObject({ code: 'WRITTEN' });
     expect(JSON.parse(await readFile(join(cwd, 'keys.json'), 'utf8'))).toEqual(KEYS);

@@ -73,7 +73,7 @@ afterAll(async () => {
 });
 
 describe('the users of a participant', () => {
-  test('are looked at, backed up, proved and rehearsed', async () => {
+  test('are checked, backed up, verified and restore-tested', async () => {
     expect(await json('plan')).toMatchObject({ code: 'PLANNED' });
     const { stdout } = await cli('doctor');
     expect(stdout).toContain(`bank-users: users of ${participant.state.id}`);

@@ -8,13 +8,13 @@ const current = 'sync::1220aa::35-1';
 const other = 'other::1220bb::34-4';
 
 describe('an upgrade of a synchronizer', () => {
-  test('is named if the set knows only the synchronizer from before', () => {
+  test('an upgrade is reported if the backup knows only the earlier synchronizer', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, other], [old, current, other])).toContain(
       `from ${old} to ${current}`,
     );
   });
 
-  test('is none if the set knows the newest one, or the other synchronizer alone was upgraded', () => {
+  test('no upgrade is reported if the backup knows the newest synchronizer, or only another was upgraded', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, current], [current])).toBeUndefined();
     expect(describeSynchronizerUpgradeSinceSet([other], [old, current, other])).toBeUndefined();
   });

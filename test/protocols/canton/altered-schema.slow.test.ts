@@ -58,7 +58,7 @@ describeWithPostgres('databases of a recorded network, restored', () => {
         'DELETE FROM sequencer_synchronizer_configuration',
         'sequencer_synchronizer_configuration is empty',
       ],
-    ])('a %s after %s proves nothing, and says why', async (altered, command, reason) => {
+    ])('a %s after %s cannot be verified, and the reason is given', async (altered, command, reason) => {
       await sql('postgres', `CREATE DATABASE altered TEMPLATE ${altered}`);
       await sql('altered', command);
       const readings = await Promise.all(

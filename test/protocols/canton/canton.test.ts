@@ -32,7 +32,7 @@ function verdictOf(set: 'a' | 'b') {
 }
 
 describe('a recorded network', () => {
-  test('dumped in the right order is proven, on the physical synchronizer that both sides name', () => {
+  test('dumps in the right order verify, on the physical synchronizer that both name', () => {
     expect(verdictOf('a')).toMatchObject({
       status: 'proven',
       comparisons: [
@@ -72,7 +72,7 @@ describe('a recorded network', () => {
 });
 
 describe('which database it is', () => {
-  test('is told by rows, since every node has the tables of all', () => {
+  test('a node’s role is detected from rows, since every node has all tables', () => {
     expect(read('participant', mediator)).toEqual({
       status: 'refused',
       reason: 'the database belongs to a mediator, not to a participant',
@@ -144,7 +144,7 @@ describe('a position', () => {
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
-  test('is unknown where a synchronizer has no name, two names are one, or nothing tells which it is', () => {
+  test('the order is unknown if a synchronizer is unnamed or ambiguous', () => {
     const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
     const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
     const unclear = (facts: Facts, reason: string) =>

@@ -40,7 +40,7 @@ const without = (...left: number[]) => chain.blocks.filter((_, at) => !left.incl
 const startOf = (block: number) => chain.blocks.slice(0, block).reduce((sum, { length }) => sum + length, 0);
 
 describe('a file of blocks', () => {
-  test('is proven, and told by its ends', () => {
+  test('an intact chain verifies, and its first and last block are reported', () => {
     expect(verify(file)).toMatchObject({
       blocks: 6,
       transactions: 46,
@@ -60,7 +60,7 @@ describe('a file of blocks', () => {
   test.each([
     ['in its middle', (at: number) => startOf(3) + at],
     ['in its last block', (at: number) => startOf(5) + at],
-  ])('that is cut %s is damaged, and the byte is told where that block begins', (_where, cutAt) => {
+  ])('a file cut %s is damaged, and the block’s offset is reported', (_where, cutAt) => {
     for (const at of [1, 2, 3, 100]) {
       const { problems, last } = verify(file.subarray(0, cutAt(at)));
       const text = expect.stringMatching(new RegExp(`^byte ${cutAt(0)}: the file ends inside a block`)) as unknown;
@@ -148,7 +148,7 @@ const SEALS: readonly (readonly [string, (n: number) => Seal])[] = [
 ];
 
 describe('a chain of the Istanbul family', () => {
-  test.each(SEALS)('of %s is proven by the rule that its headers tell', async (rule, seal) => {
+  test.each(SEALS)('a chain of %s verifies by the hash rule that its headers imply', async (rule, seal) => {
     const { blocks, hashes } = await buildToyChain(
       BLOCKS.map((block, n) => ({ ...block, ...(n > 0 && { seal: seal(n) }) })),
     );
@@ -167,7 +167,7 @@ describe('a chain of the Istanbul family', () => {
     expect({ problems, rules }).toEqual({ problems: [], rules: { keccak: 2, ibft: 2, qbft: 1, ibft2: 1 } });
   });
 
-  test('may have a genesis that is hashed as it lies, or without its seals', async () => {
+  test('a genesis block may be hashed with or without its seals', async () => {
     const sealed = buildQbftSeal();
     for (const genesis of [sealed, { ...sealed, hashed: sealed.extra }]) {
       const { blocks, hashes } = await buildToyChain([{ seal: genesis }, { seal: buildQbftSeal() }]);
@@ -184,7 +184,7 @@ describe('a chain of the Istanbul family', () => {
     expect(verify(...blocks)).toMatchObject({ problems: [], rules: { keccak: 1, qbft: 2 } });
   });
 
-  test('is unknown, neither proven nor broken, where its extra data is of no form that is known', async () => {
+  test('the result is unknown if the extra data has an unknown format', async () => {
     const strange = { ...buildQbftSeal(), extra: RLP.encode([new Uint8Array(32), [], [], 1, [], 6]) };
     const { blocks } = await buildToyChain([{}, { seal: strange }, {}]);
     expect(verify(...blocks).problems).toMatchObject([{ error: 'HashRuleUnclear', block: 2 }]);
@@ -210,7 +210,7 @@ describe('one flipped bit', () => {
   }
 
   test.each([['keccak', undefined] as const, ...SEALS])(
-    'anywhere in a chain of %s, but for round and seals and the last header, is found',
+    'a changed byte in a chain of %s is found, except in the round, the seals and the last header',
     async (_rule, seal) => {
       const seals = BLOCKS.map((_, n) => (n === 0 ? undefined : seal?.(n)));
       const { blocks } = await buildToyChain(
@@ -237,7 +237,7 @@ describe('one flipped bit', () => {
     expect(problems).toMatchObject([{ error: 'BlockDamaged', text: 'field 13 of its header is a list', block: 1 }]);
   });
 
-  test('within a committed seal is not: each validator has others', async () => {
+  test('a changed byte in a committed seal is not found, since seals differ between validators', async () => {
     const seal = buildQbftSeal();
     const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) + seal.extra.length - 10;

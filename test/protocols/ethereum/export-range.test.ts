@@ -46,7 +46,7 @@ describe('a range of blocks', () => {
     expect(Buffer.concat(copies)).toEqual(Buffer.concat(blocks));
   });
 
-  test('goes through as it came, and both of its ends are told', async () => {
+  test('a range is written unchanged, and its first and last block are reported', async () => {
     const { bytes, proven } = await through();
     expect(bytes).toEqual(Buffer.concat(chain.blocks.slice(2, 6)));
     const { hashes } = chain;

@@ -17,7 +17,7 @@ test('a list of too many items is refused', () => {
   expect(() => countItems(MAX_BLOCK_LIST_ITEMS + 1)).toThrow('more than 500000 items');
 });
 
-test('a block with too many seals is refused', async () => {
+test('a block with too many validator signatures is refused', async () => {
   const seal = buildQbftSeal(undefined, Array(MAX_BLOCK_SEALS + 1).fill(Buffer.alloc(65, 1)));
   const { blocks } = await buildToyChain([{}, { seal }]);
   const { problems } = await verifySealedChain(Buffer.concat(blocks), { config: { qbft: {} } });

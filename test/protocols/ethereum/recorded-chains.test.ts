@@ -31,7 +31,7 @@ function blocksOf(file: string): { number: number; header: Uint8Array; hash: str
 }
 
 describeWithRecordings('recorded chains', () => {
-  test.each(RECORDED_CHAINS)('$file is proven whole', async ({ file, first, last, head, rules }) => {
+  test.each(RECORDED_CHAINS)('$file verifies completely', async ({ file, first, last, head, rules }) => {
     const report = await verifyChainFile(getRecordingPath(file), { rule: 'auto', keccak });
     expect(report).toMatchObject({ blocks: last - first + 1, unchecked: 0, problems: [], moreProblems: 0 });
     expect(report).toMatchObject({ first: { number: first }, last: { number: last, hash: head }, rules });
@@ -41,7 +41,7 @@ describeWithRecordings('recorded chains', () => {
     ['qbft', 'private-chains/qbft'],
     ['ibft', 'private-chains/ibft'],
     ['keccak', 'private-chains/raft'],
-  ] as const)('a chain of %s is proven by its own rule, and by no other', async (rule, folder) => {
+  ] as const)('a chain of %s verifies by its own hash rule, and by no other', async (rule, folder) => {
     const file = RECORDED_CHAINS.map((chain) => chain.file).find((name) => name.startsWith(folder)) ?? '';
     for (const other of HASH_RULES) {
       const { problems } = await verifyChainFile(getRecordingPath(file), { rule: other, keccak });

@@ -58,7 +58,7 @@ afterAll(async () => {
 });
 
 describe('a Core Lightning node', () => {
-  test('has its secret and its recovery file captured, proved and rehearsed', async () => {
+  test('its secret and recovery file are backed up, verified and restore-tested', async () => {
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });

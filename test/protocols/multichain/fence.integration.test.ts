@@ -270,7 +270,7 @@ nodes:
     });
   });
 
-  test('takes a person’s word where nothing can be proved, and keeps it', async () => {
+  test('accepts and records the operator’s statement where nothing can be checked', async () => {
     await stop(master);
     expect(await apply()).toMatchObject({
       code: 'FENCE_MISSING',
@@ -332,7 +332,7 @@ nodes:
     expect(await applySecond('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('is refused if the set lacks keys that the node must have, and names them', async () => {
+  test('is refused if the backup lacks keys that the node must have, and names them', async () => {
     await stop(master);
     const [known, ...missing] = [network.keys[0], newKey(), newKey()].map((key) => key?.address ?? '');
     await config(fresh, `, addresses: [${[known, ...missing].join(', ')}]`);

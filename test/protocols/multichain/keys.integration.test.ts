@@ -320,7 +320,7 @@ describe('putting keys back', () => {
   test.each([
     ['is at block 8', { height: 8 }],
     ['is on another branch', { height: 53, hashAt: () => 'ab'.repeat(32) }],
-  ])('into a node that %s is refused, unless the block of the set is given up', async (found, view) => {
+  ])('importing into a node that %s is refused, unless the backup’s block is waived', async (found, view) => {
     const network = makeNetwork(1);
     network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
     const bytes = await captured(network);
@@ -447,7 +447,7 @@ describe('keys that are captured after a copy of wallet.dat', () => {
     return evaluateInvariants({ laws: multichain.laws, sameIdentity: multichain.sameIdentity, readings });
   };
 
-  test('are proved to have that of each own address in it, and of no other wallet', async () => {
+  test('verification finds a key for each of the wallet’s addresses, and rejects another wallet’s keys', async () => {
     await using node = await startOwner({ chain, keys });
     const stored: Buffer[] = [];
     const captured = await captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);

@@ -66,7 +66,7 @@ afterAll(async () => {
 });
 
 describe('a running MultiChain node', () => {
-  test('is looked at, backed up, proved and rehearsed, and never stopped', async () => {
+  test('is checked, backed up, verified and restore-tested without being stopped', async () => {
     expect(await json('plan')).toMatchObject({ code: 'PLANNED' });
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(sealed).toMatchObject({ code: 'SEALED', verdict: 'proven' });
@@ -86,7 +86,7 @@ describe('a running MultiChain node', () => {
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
-  test('is warned about addresses that no set has yet', async () => {
+  test('is warned about addresses that no backup has yet', async () => {
     const [extra] = makeNetwork(1).keys;
     if (extra === undefined) throw new Error('no key');
     master.put({ address: extra.address, label: '' });
@@ -96,7 +96,7 @@ describe('a running MultiChain node', () => {
     (master.wallet as Map<string, unknown>).delete(extra.address);
   });
 
-  test('is told when keys are gone from its wallet', async () => {
+  test('is warned when keys are missing from its wallet', async () => {
     const lost = own.slice(-2);
     for (const { address } of lost) master.put({ address, label: '' });
     const { stdout, exit } = await cli('doctor');
@@ -113,7 +113,7 @@ describe('a running MultiChain node', () => {
     for (const key of lost) master.put({ address: key.address, key, label: '' });
   });
 
-  test('gets no set if it has all keys, and has lost watch-only addresses or scripts', async () => {
+  test('is not backed up if it has lost watch-only addresses or scripts', async () => {
     const multisig = [...master.wallet.values()].find(({ script }) => script !== undefined);
     if (multisig === undefined) throw new Error('no multisig');
     master.put({ address: watched.address, isLost: true });

@@ -44,7 +44,7 @@ test.each([
   ]);
 });
 
-test('a Lambda captures the keys over TLS, or in a private network, and is told no secret', () => {
+test('a Lambda fetches the keys over TLS or a private network, and its input has no secret', () => {
   const sources = (changes: object) =>
     getCaptureSources(Config.parse({ ...configOf({ ...deployable, ...changes }), aws: onAws }))['master'];
   const source = { settings: { blockchain: 'chain-1', user: 'multichainrpc' }, secrets: { password: ARN } };

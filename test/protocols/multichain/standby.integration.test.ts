@@ -171,7 +171,7 @@ nodes:
     expect((await cli('doctor')).stdout).toMatch(/^fail .* master is the only miner, and its mining is paused/m);
   });
 
-  test('that has taken over is not told to pause', async () => {
+  test('a standby that has taken over is not asked to pause', async () => {
     master.answer('pause', 'mining');
     expect(await sync()).toMatchObject({ error: { remedy: expect.stringMatching(/^Do not pause the standby yet/) } });
     await config(`, standby: { rpc: '${master.origin}', ${auth} }`);

@@ -71,7 +71,7 @@ describeWithRecordings('the data folder of a real replica', () => {
   });
 });
 
-test('a set that lacks keys of the copied wallet is refuted', () => {
+test('a backup that lacks keys of the copied wallet fails verification', () => {
   const judged = (inState: number, captured: number) => {
     const counter = (value: number) => ({
       name: 'private-keys',
@@ -150,7 +150,7 @@ describe('a stored data folder', () => {
     expect((await archiveOf(data)).includes('an item')).toBe(true);
   });
 
-  test('has a piece for each large file, which tells whether it has changed', async () => {
+  test('stores a chunk for each large file, which shows whether it has changed', async () => {
     const data = await makeData();
     const path = join(data, 'blocks', 'blk00000.dat');
     await writeFile(path, Buffer.alloc(5 * 2 ** 20));

@@ -122,7 +122,7 @@ describe('a replica that a backup stops', () => {
 });
 
 describeWithMount('a disk that fills while a replica is copied', () => {
-  test('leaves no set, and the replica runs again', async () => {
+  test('leaves no backup, and the replica runs again', async () => {
     await withSmallDisk(join(fixture.cwd, 'disk'), '24m', async () => {
       await fixture.configure({ vault: './disk/vault' });
       expect(await fixture.json('backup')).toMatchObject({ code: 'VAULT_UNAVAILABLE' });

@@ -97,7 +97,7 @@ describe('capturing what the node writes of its wallet', () => {
   });
 });
 
-test('a set of an encrypted wallet gets a warning, not an error, if the wallet folder is missing', () => {
+test('a backup of an encrypted wallet gets a warning, not an error, if the wallet folder is missing', () => {
   const node = { name: 'main', walletFolder: join(tmpdir(), 'ledgerhold-missing', 'wallet') } as MultiChainNode;
   expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([expect.stringContaining('written unencrypted')]);
 });

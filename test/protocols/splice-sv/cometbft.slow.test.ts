@@ -62,7 +62,7 @@ nodes:
     await rm(folder, { recursive: true });
   });
 
-  test('is in the set as a claim that brings it back', async () => {
+  test('the backup records the volume claim that restores it', async () => {
     await config('cometbft-data');
     const before = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
@@ -108,7 +108,7 @@ nodes:
     });
   });
 
-  test('loses its snapshot with its set, and the kept ones stay', async () => {
+  test('its snapshot is deleted with its backup, and those of kept backups stay', async () => {
     await config('cometbft-data', { more: 'retention: { keepLast: 1 }' });
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const old = await snapshots();

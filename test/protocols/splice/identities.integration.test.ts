@@ -33,7 +33,7 @@ async function outcomeOf(handler: RequestListener, settings?: HttpSettings, regi
 }
 
 describe('fetchIdentities', () => {
-  test('asks the endpoint with a bearer token and gives the very bytes and what may be told of them', async () => {
+  test('fetches with a bearer token, and returns the exact bytes and a summary without secrets', async () => {
     const dump = buildIdentitiesDump();
     const text = JSON.stringify(dump, null, 2);
     const asked: unknown[] = [];
@@ -53,7 +53,7 @@ describe('fetchIdentities', () => {
     return await fetchIdentities(sourceAt(server), callsTo(server));
   };
 
-  test('tells a dump of KMS keys from one of private keys, and names the KMS keys', async () => {
+  test('distinguishes a dump of KMS keys from one of private keys, and names the KMS keys', async () => {
     const kmsKeys = ['key-of-encryption', 'key-of-namespace', 'key-of-signing'];
     expect(await factsOf(buildKmsDump())).toMatchObject({ class: 'kms', kmsKeys });
   });
@@ -196,7 +196,7 @@ describe('captureIdentities', () => {
     plain: { size: 4, sha256: sha256(Buffer.from('plain')) },
   };
 
-  test('stores the bytes once, forgets them, and tells what the receipt may hold', async () => {
+  test('stores the bytes once, discards them, and returns only what a receipt may contain', async () => {
     const dump = buildKmsDump();
     await using server = await serve(answering(dump));
     const given: Uint8Array[] = [];

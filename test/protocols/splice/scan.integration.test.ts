@@ -43,7 +43,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('a network that counts by serials has no migration id, and its synchronizer is told all the same', async () => {
+  test('reports the synchronizer of a network that uses serials instead of a migration id', async () => {
     const domainSequencers = [domain(global, [-1, 2], [-1, 2], [-1, 1])];
     expect(await factsFrom({ serial: 2 }, { domainSequencers })).toEqual({
       serial: '2',
@@ -52,7 +52,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('an older Scan tells no serial: the only synchronizer is named, several are not guessed from', async () => {
+  test('for an older Scan without serials, a single synchronizer is reported and several are not guessed from', async () => {
     const one = await factsFrom(undefined, { domainSequencers: [domain(global, [4], [4])] });
     expect(one).toEqual({ serial: 'unavailable: Scan answered 404', logicalSynchronizer: global, migrationId: '4' });
     const two = await factsFrom(undefined, { domainSequencers: [domain(global, [4]), domain('b::1', [5])] });
@@ -66,18 +66,18 @@ describe('fetchScanFacts', () => {
     ['a page', '<html>'],
     ['another form', { domains: [] }],
     ['null', 'null'],
-  ])('%s in place of an answer is said to be unavailable', async (_, answer) => {
+  ])('%s instead of an answer is reported as unavailable', async (_, answer) => {
     const form = 'unavailable: the answer of Scan has an unknown form';
     expect(await factsFrom(answer, answer)).toEqual({ serial: form, logicalSynchronizer: form, migrationId: form });
   });
 
-  test('a Scan that is away is said to be unavailable, by the name of the error', async () => {
+  test('an unreachable Scan is reported as unavailable, with the error’s name', async () => {
     const facts = await fetchScanFacts('https://scan.example', createGuardedHttp(createOriginAllowlist([])));
     const away = 'unavailable: OriginNotAllowed';
     expect(facts).toEqual({ serial: away, logicalSynchronizer: away, migrationId: away });
   });
 
-  test('whoever gives up is told so', async () => {
+  test('an aborted request rejects with the abort reason', async () => {
     const reason = new Error('stopped');
     const http = createGuardedHttp(createOriginAllowlist(['https://scan.example']));
     await expect(fetchScanFacts('https://scan.example', http, AbortSignal.abort(reason))).rejects.toBe(reason);
@@ -92,12 +92,12 @@ describe('describeSynchronizerChange', () => {
     'participant.server': '15.18',
   });
 
-  test('tells of an upgrade by the serials of then and now', () => {
+  test('reports an upgrade with the old and new serials', () => {
     expect(describeSynchronizerChange(set('1'), now)).toContain('serial 1, now 2');
     expect(describeSynchronizerChange(set('2'), now)).toBeUndefined();
   });
 
-  test('tells of another network', () => {
+  test('reports a different network', () => {
     expect(describeSynchronizerChange(set('2', 'other::1220cd'), now)).toContain('another network');
   });
 

@@ -58,7 +58,7 @@ describe('a validator', () => {
     );
   });
 
-  test('is proven exactly when no offset of the newest migration, in any schema, is past the ledger end', () => {
+  test('verifies exactly when no offset of the newest migration is past the ledger end', () => {
     const offset = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
     const stores = fc.array(fc.tuple(fc.nat(2), offset), { minLength: 1, maxLength: 6 });
     fc.assert(

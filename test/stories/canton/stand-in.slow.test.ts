@@ -110,7 +110,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await rm(folder, { recursive: true });
   });
 
-  test('comes back on a new machine from the vault and its keys, though the newest sets do not fit', async () => {
+  test('is restored on a new machine from the vault and its keys, though the newest backups are inconsistent', async () => {
     await runAndExpectNoForks();
     await backUp('bank', 'sync');
     await runAndExpectNoForks();

@@ -285,7 +285,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a replica that is set back under an idle node raises an alarm, and restores again after a snapshot', async () => {
+    test('a replica rolled back under an idle node raises an alarm, and is restorable again after a snapshot', async () => {
       const setBack = await operator.copyReplica();
       expect(await pay(old)).toBe(true);
       await setBack();

@@ -133,7 +133,7 @@ describe('an older vault', () => {
     await expectBothSound(vault, second);
   });
 
-  test('keeps its own backup of a slot that the copy has too, in a vault of its own', async () => {
+  test('keeps its own backup in a separate vault if the copy has one for the same time', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [3.5, 4]);
     const { fork, own } = await catchUp(vault, second);

@@ -16,7 +16,7 @@ const proven = async (vault: MemoryVault, { keys }: HistoryFixture) => {
   return { status, head: chains[0]?.head?.number };
 };
 
-test('a history is copied so that at every moment what the copy holds is proven', async () => {
+test('the copy of a chain verifies at every moment while it is being made', async () => {
   const fixture = await createHistoryFixture(10);
   await fixture.run('one');
   const second = new MemoryVault();
@@ -37,7 +37,7 @@ test('a history is copied so that at every moment what the copy holds is proven'
   }
 });
 
-test('a manifest that was sealed while the listing ran is left to the next copy', async () => {
+test('a manifest written during the listing is left to the next copy', async () => {
   const fixture = await createHistoryFixture(10);
   await fixture.run('one');
   const second = new MemoryVault();

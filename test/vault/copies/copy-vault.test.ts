@@ -53,7 +53,7 @@ async function rejection(work: Promise<unknown>): Promise<unknown> {
 }
 
 describe('a copy of a vault', () => {
-  test('has everything, is proven like its source, and is made in one go', async () => {
+  test('a copy is complete after one run, and verifies like its source', async () => {
     const from = await vaultOf(3);
     const to = new MemoryVault();
     const copied: string[] = [];
@@ -87,7 +87,7 @@ describe('a copy of a vault', () => {
     expect((await proof(to)).status).toBe('proven');
   });
 
-  test('of a vault whose sets expired says so, too', async () => {
+  test('a copy also records which backups have expired', async () => {
     const from = await vaultOf(3);
     const early = new MemoryVault();
     const late = new MemoryVault();
@@ -124,7 +124,7 @@ describe('a copy of a vault', () => {
     expect((await proof(to)).sets.map(({ expired }) => expired)).toEqual([true, true, false]);
   });
 
-  test('law: broken off anywhere it shows whole sets only, and goes on from there', async () => {
+  test('a copy interrupted anywhere has only complete backups, and resumes from there', async () => {
     const from = await vaultOf(3);
     await keepLast(from, { keepLast: 2 });
     class Mortal extends MemoryVault {
@@ -256,7 +256,7 @@ describe('two vaults', () => {
     expect(other.objects).toEqual(before);
   });
 
-  test('with other bytes under one key are told apart', async () => {
+  test('different bytes under the same key are reported', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const [lease = ''] = [...from.objects.keys()].filter((key) => key.startsWith('leases/'));

@@ -53,7 +53,7 @@ describe('with each delivery', () => {
     expect(await check()).toEqual([]);
   });
 
-  test('what is ours and keeps one from being looked at keeps no other, and is told at the end', async () => {
+  test('an operator-side error for one member is reported at the end, and the others are still checked', async () => {
     const { join, check, unusable, later, vault } = checkFixture();
     await join('bank-a', 'bank-b');
     later(7 * 86_400);
@@ -82,7 +82,7 @@ describe('with each delivery', () => {
   });
 });
 
-test('a folder whose disk was away is taken up again once it is back, and told of once', async () => {
+test('delivery to a folder resumes when its disk is back, with one notification', async () => {
   const { act, registry, vault, storeOf } = checkFixture();
   await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
   const gone = [{ name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' }];

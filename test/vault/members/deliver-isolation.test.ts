@@ -50,7 +50,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');
   });
 
-  test('a damaged receipt is told, and keeps no other member from being served', async () => {
+  test('a damaged receipt is reported, and keeps no other member from being served', async () => {
     const { vault, history, join, run, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -62,7 +62,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     expect(held('bank-a')).not.toContain('chain/consortium/manifests/00000002.json');
   });
 
-  test('a registry that breaks under way is told, and keeps no other member from being served', async () => {
+  test('a registry that breaks during delivery is reported, and other members are still served', async () => {
     const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b');
@@ -220,7 +220,7 @@ describe('what goes out', () => {
     );
   });
 
-  test('bytes that are asked for a second time are proved a second time', async () => {
+  test('bytes that are read a second time are verified again', async () => {
     const { vault, history, join, run, storeOf, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');

@@ -65,7 +65,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('seals a manifest once all that it cites is there, whatever is on its way of those behind it', async () => {
+  test('delivers a manifest once all its files have arrived, without waiting for later ones', async () => {
     const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -207,7 +207,7 @@ describe('delivery', () => {
     expect([...storeOf('bank-a').objects.keys()].filter((each) => each.includes('manifests/'))).toEqual([]);
   });
 
-  test('bytes that are not what was sealed go to nobody, and are no member’s fault', async () => {
+  test('bytes that differ from the manifest are not delivered, and no member is blamed', async () => {
     const { history, join, run, held, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await history.seal(bytes('b'));
@@ -221,7 +221,7 @@ describe('delivery', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');
   });
 
-  test('an answer that was lost costs nothing but the question, and the receipts still say what lies there', async () => {
+  test('a lost response only repeats the request, and the receipts stay correct', async () => {
     const { history, join, run, held, shared, storeOf, later, receipts } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'), bytes('c'));
     await join('bank-a');
@@ -317,7 +317,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toContain('chain/second/manifests/00000001.json');
   });
 
-  test('one that wants fewer chains for a moment is not said to be whole, and comes to be with the next delivery', async () => {
+  test('a member that briefly drops a chain is incomplete until the next delivery', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));

@@ -147,7 +147,7 @@ describe('the manifests behind a cursor', () => {
     await expect(given.next()).rejects.toThrow(VaultUnavailable);
   });
 
-  test('include those that were sealed after they had been asked for', async () => {
+  test('include backups that finished after the first request', async () => {
     const { units, seal } = await chainOf(4);
     const meanwhile = async (seq: number) => {
       await settle();
@@ -165,7 +165,7 @@ describe('the manifests behind a cursor', () => {
     expect(await taken(units(), meanwhile)).toEqual({ seqs: [1, 2, 3, 4, 5, 6, 7, 8] });
   });
 
-  test('include one that was sealed between its own reading and that of the next', async () => {
+  test('include a backup that finished between two reads', async () => {
     const { units, hooks, seal } = await chainOf(4);
     let sealing: Promise<void> | undefined;
     hooks.before = async (key) => {

@@ -115,7 +115,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
   ],
 ];
 
-describe('what was delivered is told by receipts that are as they were signed', () => {
+describe('deliveries are read only from receipts with valid signatures', () => {
   test('and by each key that signed them, read once', async () => {
     const { vault, member } = await fixture();
     const read: string[] = [];
@@ -212,7 +212,7 @@ describe('two deliveries at once', () => {
     expect((await standing()).totals).toEqual(theirs.totals);
   });
 
-  test('write no receipt of what the other has told of, whoever of them put it', async () => {
+  test('concurrent deliveries write no receipt for files that the other has recorded', async () => {
     const { state, append, standing } = await both();
     await append(state, item('a', 'there'));
     expect((await append(state, item('a', 'written'))).totals).toMatchObject({ objects: 1, unproven: 1 });

@@ -56,7 +56,7 @@ describe('a delivery to a store that never answers', () => {
     expect(held('gone')).toEqual(shared());
   });
 
-  test('writes the receipt of what was there before, and tells what comes later to nobody', async () => {
+  test('writes a receipt for what arrived before the timeout, and ignores later answers', async () => {
     const { history, join, run, held, shared, storeOf, receipts, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');

@@ -26,7 +26,7 @@ async function prove(vault: MemoryVault, more = {}) {
   return { ...report, all: findings, codes: findings.map(({ code }) => code) };
 }
 
-test('a member that has the earlier public key alone accepts its successor, and is told of it', async () => {
+test('a member with only the earlier public key accepts its successor, with a note', async () => {
   const { history, join, run, storeOf } = createDeliveryFixture();
   await history.seal(Buffer.from('a'));
   await join('bank-a');
@@ -43,8 +43,8 @@ test('a member that has the earlier public key alone accepts its successor, and 
   expect(report.findings[0]?.text).toContain(await successor.fingerprint());
 });
 
-describe('what lies at a member', () => {
-  test('is proven whole, every byte of every file, without a word of sets or leases', async () => {
+describe('a member’s copy', () => {
+  test('verifies byte for byte, without mentioning node backups or leases', async () => {
     const vault = await createMemberCopy(fixture.vault);
     expect([...vault.objects.keys()].filter((key) => /^(sets|leases)\//.test(key))).toEqual([]);
     const files = [...vault.objects].filter(([key]) => key.endsWith('.rlp'));
@@ -53,7 +53,7 @@ describe('what lies at a member', () => {
     expect(report).toMatchObject({ status: 'proven', codes: [], chains: [{ files: files.length, bytes }] });
   });
 
-  test('is proven while manifests are on their way; what they will cite is told, and no obstacle', async () => {
+  test('verifies during a delivery, with a note on files that still await their manifest', async () => {
     const { status, codes, heads, all } = await prove(await createMemberCopy(fixture.vault, 2));
     expect([status, codes]).toEqual(['proven', ['OBJECT_UNCITED']]);
     expect(heads).toMatchObject([{ seq: 2 }]);
@@ -65,7 +65,7 @@ describe('what lies at a member', () => {
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });
 
-  test('is found from the folder or bucket that the share lies in', async () => {
+  test('is found from the folder or bucket that contains it', async () => {
     const share = await createMemberCopy(fixture.vault);
     const bucket = new MemoryVault();
     for (const [key, bytes] of share.objects) await bucket.putOnce(`ledgerhold/lab/bank-a/${key}`, bytes);
@@ -80,7 +80,7 @@ describe('what lies at a member', () => {
     'chain/consortium/records/a/b.json',
     'zzz/1.json',
     'keyring/1.pem',
-  ])('a stranger’s %s is told, and no obstacle', async (key) => {
+  ])('an unrelated %s is reported, and does not fail verification', async (key) => {
     const vault = await createMemberCopy(fixture.vault);
     await vault.putOnce(key, Buffer.from('x'));
     const { status, codes, all } = await prove(vault);

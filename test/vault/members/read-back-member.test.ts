@@ -71,7 +71,7 @@ describe('what was delivered is read back', () => {
     expect(await newest()).toMatchObject({ whole: true, fault: null, unread: 0 });
   });
 
-  test('but for what is larger than a turn may read, which is told', async () => {
+  test('skips and reports files larger than one run may read', async () => {
     const { store, history, run, readBack, later, held, newest } = await readable();
     await history.seal(Buffer.alloc(100_000));
     await run();
@@ -212,7 +212,7 @@ describe('a proof by reading', () => {
     await expect(readBack('bank-a')).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('makes objects that were there before proven, each once', async () => {
+  test('verifies objects that existed before the delivery, each once', async () => {
     const { store, joinReadable, run, week, status } = await readable();
     const put = store.put.bind(store);
     // A bucket does not look: it says no more than that the key is taken.

@@ -236,7 +236,7 @@ const WRONG: readonly Wrong[] = [
 ];
 
 describe('what members were given', () => {
-  test('is proven by its receipts and proofs, a line a member', async () => {
+  test('deliveries verify by their receipts and read-backs, one line per member', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.findings, report.status]).toEqual([[], [], 'proven']);
     const objects = fixture.shared().length;
@@ -253,7 +253,7 @@ describe('what members were given', () => {
     expect([report.status, codes(report, 'bank-b')]).toEqual(['violated', []]);
   });
 
-  test('one that is missing takes nothing from what the others prove', async () => {
+  test('a missing record does not invalidate the others', async () => {
     const vault = await changed(async (all) => {
       await signAgain<DeliveryReceipt>(all, receipt(4), ({ totals }) => ({ totals: { ...totals, files: 0 } }));
       all.delete(receipt(2));
@@ -275,7 +275,7 @@ describe('what members were given', () => {
     }
   });
 
-  test('any receipt, proof or signature that is missing shows, but the newest receipt of which no proof tells', async () => {
+  test('any missing receipt, read-back or signature is found, except a newest receipt that nothing refers to', async () => {
     const unseen = [receipt(4, 'bank-b'), proof(8)];
     for (const key of fixture.vault.objects.keys()) {
       if (!/^(deliveries|proofs)\//.test(key) || unseen.includes(key)) continue;
@@ -284,7 +284,7 @@ describe('what members were given', () => {
     for (const key of unseen) expect((await prove(await changed((all) => all.delete(key)))).status).toBe('proven');
   });
 
-  test('a newest receipt that was removed is told by the proofs, as what may not have been copied yet', async () => {
+  test('read-backs reveal a missing newest receipt, which is reported as possibly not copied yet', async () => {
     const report = await prove(await changed((all) => all.delete(receipt(4))));
     expect([codes(report), report.status]).toEqual([['RECEIPTS_MISSING'], 'unknown']);
     const none = await prove(
@@ -295,7 +295,7 @@ describe('what members were given', () => {
     expect([codes(none), none.members[0]]).toMatchObject([['RECEIPTS_MISSING'], { receipts: 0, head: null }]);
   });
 
-  test('a history whose end was removed is told by the receipts', async () => {
+  test('receipts reveal that the end of a history was removed', async () => {
     const report = await prove(
       await changed((all) => {
         const key = getChainManifestKey('second', 3);
@@ -319,7 +319,7 @@ describe('what members were given', () => {
     expect(other.members[0]?.findings.at(-1)?.text).toContain('(and 9 more like it)');
   });
 
-  test('by a key that the given one endorses is proven, and such a key that is gone is missed', async () => {
+  test('records signed by an endorsed key verify, and fail if that key is missing', async () => {
     const signer = createToySigner();
     const vault = await changed(async (all) => {
       const own = new MemoryVault();
@@ -332,7 +332,7 @@ describe('what members were given', () => {
     expect((await prove(vault)).findings.map(({ code }) => code)).toContain('KEY_MISSING');
   });
 
-  test('is proven while it grows', async () => {
+  test('verifies while deliveries continue', async () => {
     const { vault, history, second, run } = await filled();
     let growing: Promise<unknown> | undefined;
     const grow = async () => {
@@ -353,7 +353,7 @@ describe('what members were given', () => {
     }
   });
 
-  test('is of no concern at a member, nor where single sets are asked for', async () => {
+  test('is not checked in a member’s copy, or when single backups are verified', async () => {
     const share = await changed((all) => {
       for (const key of all.keys()) if (!/^(chain|keys)\/|^format/.test(key)) all.delete(key);
     });

@@ -98,7 +98,7 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
   ];
 
 describe('the registry of members', () => {
-  test('is proven if nobody has changed it', async () => {
+  test('an unchanged registry verifies', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.status]).toEqual([[], 'proven']);
   });
@@ -115,7 +115,7 @@ describe('the registry of members', () => {
   });
 });
 
-test('a member is not proven while the newest proof says that its copy was changed', async () => {
+test('a member fails verification while its newest read-back found a changed file', async () => {
   const { vault, storeOf, readBack, later, joinReadable, run } = await filled();
   const store = storeOf('bank-a');
   for (const [key, bytes] of store.objects)

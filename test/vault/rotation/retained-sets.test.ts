@@ -5,7 +5,7 @@ import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/reta
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
-test('names the kept sets that need a KMS key, also one that newer sets no longer need', async () => {
+test('names the kept backups that need a KMS key, also one that newer backups no longer need', async () => {
   const vault = new MemoryVault();
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
   for (const [n, each] of notes.entries()) await sealSetWithNotes(vault, 'toy-1', `slot-${n}`, each);
@@ -30,7 +30,7 @@ test('names the kept sets that need a KMS key, also one that newer sets no longe
   expect(await read()).toEqual({ all: [...all, 'toy-2/2'], byKey });
 });
 
-test('sets are told as ranges', () => {
+test('backup numbers are shown as ranges', () => {
   expect(formatSetRanges(['a/1', 'a/2', 'a/3', 'a/5', 'b/6'])).toBe('a/1–3, a/5, b/6');
   expect(formatSetRanges(Array.from({ length: 22 }, (_, n) => `a/${2 * n}`))).toMatch(
     /^a\/0, .*, a\/38, 2 more ranges$/,

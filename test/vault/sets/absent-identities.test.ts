@@ -32,8 +32,8 @@ const manifestOf = async (seq: number) => {
   return manifest.value;
 };
 
-describe('a set whose identities were not given out', () => {
-  test('is sealed with its order proven, and says why it has none', async () => {
+describe('a backup whose identities could not be fetched', () => {
+  test('finishes with its order verified, and records why it has no identities', async () => {
     await sealAt(1);
     const manifest = await manifestOf(1);
     expect(manifest.verdict.status).toBe('proven');

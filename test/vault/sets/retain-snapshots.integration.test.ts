@@ -93,7 +93,7 @@ async function withSets(...times: Date[]) {
 
 const deletions = (rds: FakeRds) => rds.log.filter(({ action }) => action.startsWith('Delete'));
 
-describe('retention of sets whose state lies in RDS', () => {
+describe('retention of backups with RDS snapshots', () => {
   test('deletes the snapshots of what no rule keeps, of instances and of clusters, and no others', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2), at(3));
     rds.state.snapshots.set('somebody-else', [...rds.state.snapshots.values()][0] as never);
@@ -162,7 +162,7 @@ describe('retention of sets whose state lies in RDS', () => {
     expect(ids()).toHaveLength(2);
   });
 
-  test('never passes a snapshot that somebody deleted off as expiry, nor counts its set as the good one', async () => {
+  test('a snapshot deleted by hand is not treated as expired, and its backup does not count as good', async () => {
     const { rds, plan } = await withSets(at(1), at(2));
     const [id = ''] = [...rds.state.snapshots.keys()]
       .filter((name) => rds.state.snapshots.get(name) !== undefined)
@@ -173,7 +173,7 @@ describe('retention of sets whose state lies in RDS', () => {
     expect(sets.map(({ keep }) => keep)).toEqual([true, true]);
   });
 
-  test('sweeps the snapshots of an attempt that never became a set, after a day', async () => {
+  test('deletes the snapshots of a failed attempt after a day', async () => {
     const made = await withSets(at(1));
     const steps = snapshotSteps(made, 'broken-off', at(2));
     await steps.claim();
@@ -184,13 +184,13 @@ describe('retention of sets whose state lies in RDS', () => {
     expect(made.ids()).toHaveLength(2);
   });
 
-  test('keeps a set with snapshots where RDS is out of reach, and says why', async () => {
+  test('keeps a backup with snapshots where RDS is out of reach, and says why', async () => {
     const { plan } = await withSets(at(1), at(2));
     const { sets } = await plan(1, false);
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('snapshots in RDS')] });
   });
 
-  test('keeps what a restore or a drill holds, until it lets go or its time is over', async () => {
+  test('keeps a backup that a restore or restore test uses, until it is released or the hold expires', async () => {
     const { vault, plan } = await withSets(at(1), at(2));
     const kept = async () => (await plan(1)).sets.find(({ set }) => set.seq === 1);
     const by = 'restore of toy-1';

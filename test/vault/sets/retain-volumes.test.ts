@@ -77,7 +77,7 @@ async function withSets(...days: number[]) {
   return made;
 }
 
-describe('retention of sets whose state lies in snapshots of volumes', () => {
+describe('retention of backups with volume snapshots', () => {
   test('deletes the snapshots of what no rule keeps, and no others', async () => {
     const { vault, cluster, plan, ports, slots } = await withSets(1, 2, 3);
     const [first] = cluster.keys();
@@ -118,7 +118,7 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
     expect(slots()).toEqual(['slot-2']);
   });
 
-  test('deletes the snapshot of a run that never became a set, after a day', async () => {
+  test('deletes the snapshot of a failed run after a day', async () => {
     const { capture, plan, ports, slots } = await withSets(1);
     await capture(8, false);
     await capture(2, false);
@@ -126,7 +126,7 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
     expect(slots()).toEqual(['slot-1', 'slot-8']);
   });
 
-  test('names a set as damaged whose snapshot is gone or not ready, and does not count it', async () => {
+  test('reports a backup as damaged if its snapshot is missing or not ready, and does not count it', async () => {
     const { cluster, plan } = await withSets(1, 2);
     const [, last = ''] = cluster.keys();
     const snapshot = cluster.get(last);
@@ -139,13 +139,13 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
     expect(sets.map(({ keep }) => keep)).toEqual([true, true]);
   });
 
-  test('keeps a set whose cluster the config does not name any more, and says why', async () => {
+  test('keeps a backup whose cluster the config does not name any more, and says why', async () => {
     const { plan } = await withSets(1, 2);
     const { sets } = await plan(1, false);
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('a snapshot of a volume')] });
   });
 
-  test('keeps a set whose volumes were moved, and does not take it for damaged', async () => {
+  test('keeps a backup whose volumes were moved, and does not take it for damaged', async () => {
     const { plan, places } = await withSets(1, 2);
     places.splice(0, 1, 'elsewhere');
     const { sets, damaged } = await plan(1);

@@ -51,7 +51,7 @@ describe('retention of a node', () => {
     });
   });
 
-  test('leaves a set that a drill has taken up since the plan was made', async () => {
+  test('keeps a backup that a restore test started to use after the plan was made', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const plan = await planRetention(question(vault, 1));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore test', until: at(10, 0) }, ports(vault));
@@ -79,7 +79,7 @@ describe('retention of a node', () => {
     expect((await planRetention(question(vault, 1, at(30, 0)))).sets.at(-1)?.keep).toBe(false);
   });
 
-  test('expires a damaged set on request only for a trusted newer one, and not while it is held', async () => {
+  test('expires a damaged backup on request only if a trusted newer one exists and it is not in use', async () => {
     const vault = await vaultWith(at(1, 0));
     await vault.remove([...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '');
     const isKept = async () => (await planRetention({ ...question(vault, 1), inspected: new Map() })).sets.at(-1)?.keep;
@@ -116,7 +116,7 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('proven');
   });
 
-  test('keeps a whole set by its own rule, whatever a tombstone says', async () => {
+  test('keeps an intact backup that the policy keeps, even if it has a tombstone', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const sparing = { remove: async () => false, sweepUnfinished: async () => 0 };
     await applyRetention(await planRetention(question(vault, 1)), { ...ports(vault), janitor: sparing });
@@ -133,7 +133,7 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('violated');
   });
 
-  test('keeps an older whole set when the newest one is damaged', async () => {
+  test('keeps an older intact backup when the newest one is damaged', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const newest = [...vault.objects.keys()].findLast((key) => key.endsWith('.bin')) ?? '';
     vault.objects.set(newest, Buffer.from('cut'));
@@ -165,7 +165,7 @@ describe('retention of a node', () => {
     expect((await applyRetention(await planRetention(all), ports(vault))).expired).toEqual(['toy-1/2']);
   });
 
-  test('does not take a set for damaged that another process expires meanwhile', async () => {
+  test('does not take a backup for damaged that another process expires meanwhile', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     let other: Awaited<ReturnType<typeof planRetention>> | undefined = await planRetention(question(vault, 1));
     const list = vault.list.bind(vault);

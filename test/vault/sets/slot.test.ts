@@ -50,7 +50,7 @@ class DyingVault extends MemoryVault {
 }
 
 describe('a slot', () => {
-  test('run twice gives one set', async () => {
+  test('two runs for one scheduled time make one backup', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     const before = [...vault.objects.keys()];
@@ -58,7 +58,7 @@ describe('a slot', () => {
     expect([...vault.objects.keys()]).toEqual(before);
   });
 
-  test('run twenty times at the same moment gives one set', async () => {
+  test('twenty simultaneous runs make one backup', async () => {
     const vault = new MemoryVault();
     const runs = Array.from({ length: 20 }, async (_, n) => {
       const steps = createToySteps({ vault, keys }, buildToyRun(SLOT));
@@ -86,7 +86,7 @@ describe('a slot', () => {
     expect(await setsIn(vault)).toMatchObject([{ slot: SLOT, fence: 2 }]);
   });
 
-  test('that was sealed is known to be so when its leases are gone', async () => {
+  test('a finished run is recognized even after its leases are deleted', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, 'before');
     await runToyBackup({ vault, keys }, SLOT);
@@ -94,7 +94,7 @@ describe('a slot', () => {
     expect(await runToyBackup({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/2' });
   });
 
-  test('whose leases are gone is taken with a fence above all that lies there', async () => {
+  test('after leases are deleted, the new fencing token is higher than any stored one', async () => {
     const vault = new MemoryVault();
     const first = createToySteps({ vault, keys }, buildToyRun(SLOT));
     await first.claim('first');
@@ -107,7 +107,7 @@ describe('a slot', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('does not believe a lease of another slot, or an older version of its own', async () => {
+  test('ignores a lease for another scheduled time, and an older version of its own', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     await runToyBackup({ vault, keys }, 'other');
@@ -138,7 +138,7 @@ describe('a slot', () => {
     expect((await readLatestLease(vault, 'toy-1', SLOT))?.value.expiresAt).toBe('2026-11-01T00:29:00.000Z');
   });
 
-  test('law: killed anywhere, any number of times, it ends as one proven set that cites one attempt only', async () => {
+  test('a run killed anywhere, any number of times, ends as one verified backup from a single attempt', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 5 }), async (deaths) => {
         const vault = new MemoryVault();
@@ -196,14 +196,14 @@ describe('the guard', () => {
 });
 
 describe('sealing', () => {
-  test('of two slots at once gives one chain', async () => {
+  test('simultaneous runs for two scheduled times form one manifest chain', async () => {
     const vault = new MemoryVault();
     await Promise.all(Array.from({ length: 8 }, (_, n) => runToyBackup({ vault, keys }, `slot-${n}`)));
     expect((await setsIn(vault)).map(({ seq }) => seq)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
     expect(await status(vault)).toBe('proven');
   });
 
-  test('refuses a set whose captures started too far apart', async () => {
+  test('refuses a backup whose components started too far apart', async () => {
     const vault = new MemoryVault();
     let hour = 0;
     const fixture = { vault, keys, now: () => new Date(Date.UTC(2026, 10, 1, 0, hour)) };

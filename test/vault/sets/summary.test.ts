@@ -177,7 +177,7 @@ describe('after a summary', () => {
     await expect(choose(vault, 'node-1/38')).rejects.toThrow('does not cite the manifest before it');
   });
 
-  test('a restore refuses a second backup of an expired one’s slot', async () => {
+  test('a restore refuses a second backup for the scheduled time of an expired one', async () => {
     const vault = small.copy();
     const [expired, newest] = await Promise.all([5, 40].map((seq) => readManifest(vault, node, seq)));
     const twin = { ...expired?.value, fence: 2, seq: 41, previous: newest?.sha256 };

@@ -54,8 +54,8 @@ const proved = (deep: boolean) => {
 describe.each([
   ['verify', false],
   ['verify --deep', true],
-] as const)('%s of a set of snapshots', (_, deep) => {
-  test('proves it from the vault alone, and tells what was not looked at', async () => {
+] as const)('%s of a backup of snapshots', (_, deep) => {
+  test('verifies from the vault alone, and says what was not checked', async () => {
     const { status, sets } = await proved(deep);
     expect({ status, comparisons: sets[0]?.comparisons }).toEqual({ status: 'proven', comparisons: [] });
     expect(sets[0]?.findings.map(({ level, code, about }) => ({ level, code, about }))).toEqual([
@@ -77,7 +77,7 @@ describe.each([
     expect((await proved(deep)).status).toBe('violated');
   });
 
-  test('refuses a reference that was sealed and is about another capture', async () => {
+  test('refuses a signed reference to another component’s snapshot', async () => {
     vault = new MemoryVault();
     await sealed((handle) => JSON.stringify({ ...JSON.parse(handle), slot: 'another' }));
     const { status, sets } = await proved(deep);
@@ -86,14 +86,14 @@ describe.each([
   });
 });
 
-describe('a set whose components share one snapshot', () => {
+describe('a backup whose components share one snapshot', () => {
   const toApp = (handle: string) => JSON.stringify({ ...JSON.parse(handle), component: 'app', predecessors: [] });
   const positions = (app: number, ledger: number) => ({
     app: buildReading('app', 'seen', app),
     ledger: buildReading('ledger', 'end', ledger),
   });
 
-  test.each([false, true])('is proven by the positions that were read then (deep: %s)', async (deep) => {
+  test.each([false, true])('verifies by the positions recorded at the time (deep: %s)', async (deep) => {
     vault = new MemoryVault();
     await sealed(toApp, positions(7, 7));
     const { status, sets, claimed } = await proved(deep);
@@ -102,7 +102,7 @@ describe('a set whose components share one snapshot', () => {
     expect(sets[0]?.comparisons).toMatchObject([{ difference: '0' }]);
   });
 
-  test('is never sealed if these show a fork, and is violated without them if the sources differ', async () => {
+  test('is not stored if the positions show a fork, and fails without positions if the sources differ', async () => {
     vault = new MemoryVault();
     await expect(sealed(toApp, positions(8, 7))).rejects.toMatchObject({ name: 'OrderViolated' });
     vault = new MemoryVault();

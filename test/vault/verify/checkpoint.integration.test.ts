@@ -68,7 +68,7 @@ async function changed(change: (objects: Objects) => unknown): Promise<TimedVaul
 }
 
 describe('with a checkpoint', () => {
-  test('the same is proven, and only what is new is read', async () => {
+  test('gives the same result, and reads only what is new', async () => {
     const read = new Set<string>();
     const watched = TimedVault.of(vault);
     const get = watched.read.bind(watched);
@@ -135,7 +135,7 @@ describe('with a checkpoint', () => {
     ['a proof that goes back', proof(() => ({ day: 1 }))],
     ['a proof of more receipts than there are', proof(() => ({ receipts: 99 }))],
     ['a proof of a damaged copy', proof(() => ({ fault: { name: 'TAMPERED', key: 'chain/x' } }))],
-  ])('a lie told since then is found as without: %s', async (_, tell) => {
+  ])('a forgery made after the checkpoint is still found: %s', async (_, tell) => {
     const other = await changed(tell);
     const report = await since(other);
     const full = await verifyVault(options(other));
@@ -144,7 +144,7 @@ describe('with a checkpoint', () => {
   });
 });
 
-test('a set that has expired since then is held to its tombstone', async () => {
+test('a backup that expired after the checkpoint is checked against its tombstone', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(fixture, slot);
   const own = createMemoryCheckpoints();

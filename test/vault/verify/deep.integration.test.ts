@@ -45,7 +45,7 @@ describe('verify --deep', () => {
   test.each([
     ['a protocol that is not known here', registered],
     ['contents that cannot be read here', () => toyProtocol],
-  ])('of %s proves the bytes at least', async (_, lookupProtocol) => {
+  ])('of %s verifies the bytes at least', async (_, lookupProtocol) => {
     const vault = await oneSet();
     const whole = await proveWith(vault, lookupProtocol);
     expect(whole.status).toBe('unknown');
@@ -69,7 +69,7 @@ describe('verify --deep', () => {
     expect(sets[0]?.findings.filter(({ code }) => code === 'BYTES_CHANGED')).toHaveLength(2);
   });
 
-  test('of a set that could not be read when it was taken, and can be now, stays unknown', async () => {
+  test('a backup whose positions could not be read at the time stays unknown', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     expect((await proveWith(vault, () => knowing)).status).toBe('unknown');
   });

@@ -289,14 +289,14 @@ test.each(UNSIGNED)('what nobody signs is read: %s', async (_, key, value, expec
   expect(codes(report)).toEqual(expected);
 });
 
-describe('what somebody with the signing key seals', () => {
-  test('is proven if it is true', async () => {
+describe('documents signed by someone who has the signing key', () => {
+  test('verify if their content is true', async () => {
     const report = await prove(fixture.vault);
     expect([codes(report), report.status]).toEqual([[], 'proven']);
     expect(checkpoints.kept?.logs).toMatchObject([{ kind: 'chain', files: 3 }]);
   });
 
-  test('is proven beside a config that cannot be read', async () => {
+  test('verify even if the config cannot be read', async () => {
     const events: ProgressEvent[] = [];
     const { status } = await prove(fixture.vault, () => void parseConfig('ledgerhold.yaml', 'not a config'), events);
     const warnings = events.filter(({ type }) => type === 'warning').map(({ message }) => message);
@@ -317,7 +317,7 @@ describe('what somebody with the signing key seals', () => {
     expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
   });
 
-  test('is proven in pieces, too', async () => {
+  test('verify when stored in chunks, too', async () => {
     const report = await prove(await changed(inPieces(0, PIECE)));
     expect(codes(report)).toEqual([]);
   });
@@ -339,7 +339,7 @@ describe('what somebody with the signing key seals', () => {
   });
 });
 
-test('a node whose manifests and leases are gone is unknown while a drill names one of them', async () => {
+test('a node without manifests or leases is unknown if a restore test’s record refers to one', async () => {
   const vault = await changed((objects) => {
     for (const key of objects.keys()) if (/^(leases|sets)\/toy-1\/(slot|manifests)/.test(key)) objects.delete(key);
   });
@@ -347,7 +347,7 @@ test('a node whose manifests and leases are gone is unknown while a drill names 
   expect([report.status, codes(report)]).toEqual(['unknown', ['SET_MISSING']]);
 });
 
-test('a drill of another network is found', async () => {
+test('a restore test of another network is found', async () => {
   const vault = await changed((objects) => {
     const key = [...objects.keys()].find((each) => /^drills\/toy-1\/\d+\.json$/.test(each)) ?? '';
     return forgeDocument(objects, fixture.keys.signer, key, () => ({ network: 'other' }));
@@ -404,7 +404,7 @@ describe('the record of a restore', () => {
     ['another manifest', { manifest: OTHER }, ['RESTORE_WRONG']],
     ['a backup without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
     ['a backup of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
-  ])('is held to the set that it names: %s', async (_, change, expected) => {
+  ])('a record is checked against the backup that it names: %s', async (_, change, expected) => {
     expect(await restored(change)).toEqual(expected);
   });
 
@@ -427,7 +427,7 @@ describe('a vault of a newer format', () => {
     expect(await prove(vault)).toMatchObject({ status: 'unknown', sets: [], findings: [{ code: 'FORMAT_UNKNOWN' }] });
   });
 
-  test('is unknown if it has gone on in one, and what is left of version 1 is proved', async () => {
+  test('a vault continued in a newer format is unknown, and its version 1 part is verified', async () => {
     const vault = await changed((objects) => {
       objects.set('format-2.json', Buffer.from('{"from":"2027-01-01"}'));
     });

@@ -34,7 +34,7 @@ const codes = ({ chains, findings }: VerifyReport) =>
   [...findings, ...chains.flatMap((chain) => chain.findings)].map(({ code }) => code);
 
 describe('the history of a chain', () => {
-  test('is proven with its head, and what the chain has left is counted apart', async () => {
+  test('a history verifies with its head, and abandoned blocks are counted separately', async () => {
     const report = await prove(fixture.vault);
     expect(codes(report)).toEqual([]);
     expect(report.status).toBe('proven');

@@ -8,7 +8,7 @@ import { verifySets, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-test('the sets of some nodes are proved as with the whole vault, and read once', async () => {
+test('verifying some nodes gives the same results as the whole vault, and reads each backup once', async () => {
   const memory = new MemoryVault();
   const keys = generateKeys();
   await initOrAssertVaultNetwork(memory, NetworkName.parse('toy-net'));

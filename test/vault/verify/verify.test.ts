@@ -25,7 +25,7 @@ const codes = (report: VerifyReport) =>
   [...report.findings, ...report.sets.flatMap((set) => set.findings)].map(({ code }) => code);
 
 describe('verify', () => {
-  test('proves what was sealed, and prints the head', async () => {
+  test('verifies finished backups, and prints the newest manifest’s digest', async () => {
     const { vault, keys } = await threeSets();
     const report = await prove(vault, keys);
     expect(codes(report)).toEqual([]);
@@ -34,7 +34,7 @@ describe('verify', () => {
     expect(report.heads).toEqual([{ node: 'toy-1', seq: 3, sha256: expect.stringMatching(/^[0-9a-f]{64}$/) }]);
   });
 
-  test('proves nothing without a public key from outside, though one lies in the vault', async () => {
+  test('verifies nothing without an external public key, even if the vault contains one', async () => {
     const { vault } = await threeSets();
     expect((await prove(vault, undefined)).status).toBe('unknown');
   });
@@ -46,7 +46,7 @@ describe('verify', () => {
     expect(codes(report)).toContain('SIGNER_UNTRUSTED');
   });
 
-  test('an empty vault proves nothing', async () => {
+  test('an empty vault does not pass verification', async () => {
     expect((await prove(new MemoryVault(), generateKeys())).status).toBe('unknown');
   });
 
@@ -76,7 +76,7 @@ describe('verify', () => {
     }
   });
 
-  test('finds every file removed, but for a slot’s newest lease; the newest manifest’s loss only a known head shows', async () => {
+  test('finds any removed file except the newest lease; a removed newest manifest needs a known head', async () => {
     const { vault, keys } = await threeSets();
     const head = (await prove(vault, keys)).heads[0]?.sha256 ?? '';
     for (const [key, body] of [...vault.objects]) {
@@ -90,7 +90,7 @@ describe('verify', () => {
     expect((await prove(vault, keys, { expectHead: head })).status).toBe('proven');
   });
 
-  test('does not pass a chain without its end while a lease tells of it', async () => {
+  test('fails if the newest manifest is missing while a lease refers to it', async () => {
     const { vault, keys } = await threeSets();
     vault.objects.delete('sets/toy-1/manifests/00000003.json');
     const report = await prove(vault, keys);
@@ -126,7 +126,7 @@ describe('verify', () => {
     expect(codes(report)).toContain('MANIFEST_FOREIGN');
   });
 
-  test('a set sealed under reversed edges is refused by the order of the real protocol', async () => {
+  test('a backup taken in reversed order is refused by the real protocol’s rules', async () => {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     await runToyBackup({ ...fixture, protocol: { ...toyProtocol, order: [['ledger', 'app']], laws: [] } }, 'reversed');
     const report = await prove(fixture.vault, fixture.keys);

@@ -70,7 +70,7 @@ async function backupOf(blocks: readonly Uint8Array[]): Promise<{ readonly exit:
 }
 
 describe('the chain of a consortium', () => {
-  test('is exported, listed, proven by a stranger, and goes on where it ended', async () => {
+  test('is exported, listed, verified with only a public key, and continued from its last block', async () => {
     const first = await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     expect(first.json()).toMatchObject({ code: 'SEALED', node: 'consortium', seq: 1, head: { number: 19 } });
     expect(first.stderr).toContain('agreed on block 19');
@@ -127,7 +127,7 @@ describe('the chain of a consortium', () => {
     expect((await cli('history')).json()).toMatchObject({ error: { name: 'UsageError' } });
   });
 
-  test('a first run that was broken off proves nothing', async () => {
+  test('an interrupted first run leaves nothing that verifies', async () => {
     nodes[0]?.spoil(12, 'odd');
     expect((await cli('backup', '--slot', 'one')).exit).not.toBe(0);
     const verified = await cli('verify', '--deep', '--all');
@@ -191,7 +191,7 @@ describe('the chain of a consortium', () => {
     expect([missing.exit, missing.stdout]).toEqual([3, expect.stringContaining('genesis.json is missing')]);
   });
 
-  test('is proven to be committed by an auditor who has the vault, the public key and the genesis', async () => {
+  test('an auditor verifies the validators’ signatures with the vault, the public key and the genesis', async () => {
     const block = { protocol: 'qbft', validators: await createMembers(4) } as const;
     expect(await backupOf(await buildSealedChain(Array.from({ length: 12 }, () => block)))).toMatchObject({ exit: 0 });
     await rm(join(cwd, 'ledgerhold.yaml'));
@@ -242,7 +242,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('is served at its times, once for each, and its standing told', async () => {
+  test('serve backs it up once per scheduled time, and reports its status', async () => {
     const before = await cli('status');
     expect(before.json()).toMatchObject({
       code: 'NO_SETS',
@@ -260,7 +260,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('that is not switched on is told by doctor as not looked at', async () => {
+  test('doctor reports a disabled chain as not checked', async () => {
     const file = join(cwd, 'ledgerhold.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replace('enabled: true', 'enabled: false'));
     expect((await cli('doctor')).stdout).toContain('consortium is not enabled, and was not checked');

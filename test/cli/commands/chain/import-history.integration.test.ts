@@ -79,7 +79,7 @@ afterEach(async () => {
 });
 
 describe('a history of another service', () => {
-  test('is taken over with its files, proven, and gone on with', async () => {
+  test('is imported with its files, verified, and continued', async () => {
     const imported = await importing();
     expect(imported.json()).toMatchObject({ code: 'IMPORTED', head: { number: 19 }, leftOut: [] });
     const first = listing.history[0]?.file ?? '';

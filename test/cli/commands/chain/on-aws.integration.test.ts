@@ -36,7 +36,7 @@ describe('backup of a chain that is deployed', () => {
     await fake[Symbol.asyncDispose]();
   });
 
-  test('starts the deployed run, reads no block itself, and ends as the local verb does', async () => {
+  test('starts the run on AWS, reads no blocks locally, and ends like the local command', async () => {
     const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
     const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
     fake.onStart = async (execution) => {

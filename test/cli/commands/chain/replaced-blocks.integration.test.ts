@@ -73,7 +73,7 @@ describe('replaced blocks', () => {
     expect(verified).toMatchObject({ exit: 0, json: { chains: [{ findings: [{ code: 'BLOCKS_REPLACED' }] }] } });
   });
 
-  test('can still be restored, by number or slot', async () => {
+  test('can still be restored, by backup number or scheduled time', async () => {
     const { earlier, later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     await network.run(2, 'backup');

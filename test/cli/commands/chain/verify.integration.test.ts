@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 
 describe('chain verify', () => {
-  test('proves files of each compression as one history', async () => {
+  test('verifies files of each compression as one history', async () => {
     const { exit, json, stderr } = await verify('a.rlp', 'b.rlp.gz', 'c.rlp.zst');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -135,7 +135,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('tells a person the ends, the rules, and the parent that nobody vouches for', async () => {
+  test('prints the first and last block, the hash rules, and the unverified parent', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
     expect(stdout).toContain(`first      10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
     expect(stdout).toContain(`last       19, ${chain.hashes[19]}`);
@@ -241,7 +241,7 @@ describe('chain verify', () => {
     expect((await verify('split')).json()).toMatchObject({ code: 'PROVEN', blocks: 10, files: [{ file: 'split/x' }] });
   });
 
-  test('asks for the other pieces if it has one, and proves whole files by such names', async () => {
+  test('asks for the other parts of a split file, and verifies whole files with such names', async () => {
     const whole = Buffer.concat(chain.blocks);
     writeFileSync(join(cwd, 'pieces.rlp.ab'), whole.subarray(5000));
     const { exit, json } = await verify('pieces.rlp.ab');
@@ -254,13 +254,13 @@ describe('chain verify', () => {
     });
   });
 
-  test('says of a BFT chain that nobody has checked its seals', async () => {
+  test('says that a BFT chain’s validator signatures were not checked', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'a.rlp'], { cwd });
     expect(stdout).toContain('Not checked: the validators’ committed seals in 9 blocks');
     expect((await verify('a.rlp')).json()).toMatchObject({ code: 'PROVEN', uncheckedSeals: 9 });
   });
 
-  test('tells a person which block is damaged, and at which byte', async () => {
+  test('prints which block is damaged, and at which byte', async () => {
     const { exit, stdout } = await runCli(['chain', 'verify', 'damaged.rlp'], { cwd });
     const starts = chain.blocks.map((_, at) => chain.blocks.slice(0, at).reduce((sum, { length }) => sum + length, 0));
     const next = starts.findIndex((start) => start > DAMAGED);
@@ -272,7 +272,7 @@ describe('chain verify', () => {
     );
   });
 
-  test('ends with 3 for what can be neither proven nor refuted', async () => {
+  test('exits with 3 if the result is unknown', async () => {
     const { exit, json } = await verify('wide.rlp.zst');
     expect(exit).toBe(3);
     expect(json()).toMatchObject({ ok: false, code: 'UNKNOWN', files: [{ problems: [{ error: 'WindowTooLarge' }] }] });
@@ -332,14 +332,14 @@ describe('chain verify --genesis', () => {
     });
   });
 
-  test('says of a chain without seals that nobody is proved to have made its blocks', async () => {
+  test('says that the blocks’ authors are unverified if the chain has no signatures', async () => {
     writeFileSync(join(cwd, 'raft.rlp'), Buffer.concat((await buildToyChain([{}, {}, {}])).blocks));
     genesis('raft.json', { config: {} });
     const { stdout, exit } = await runCli(['chain', 'verify', '--genesis', 'raft.json', 'raft.rlp'], { cwd });
     expect([exit, stdout]).toEqual([0, expect.stringContaining('Not checked: who made 2 blocks')]);
   });
 
-  test('finds a block with too few seals', async () => {
+  test('finds a block with too few validator signatures', async () => {
     const { exit, json } = await verify(
       '--genesis',
       'genesis.json',

@@ -166,7 +166,7 @@ describe('lightning restore', () => {
     },
   );
 
-  test('asks the vault too, and finds out that the replica’s disk was set back', async () => {
+  test('also checks the vault, and detects that the replica’s disk was rolled back', async () => {
     const vault = join(cwd, 'vault');
     const early = join(cwd, 'early');
     cpSync(join(cwd, 'replica'), early, { recursive: true });
@@ -279,7 +279,7 @@ describe('a replica that has had a sign of a newer state', () => {
     },
   );
 
-  test('ships the sign, so that the vault has it when the replica is set back to before it', async () => {
+  test('copies the evidence of a newer state to the vault, so that it survives a rollback of the replica', async () => {
     await setBack(async () => {
       await old.report({ version: NEWER });
       expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE' });

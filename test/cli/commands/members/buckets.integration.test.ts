@@ -97,7 +97,7 @@ test('a bucket of another S3 server is gone to as who runs this: roles are AWSâ€
 });
 
 test.each(['bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const)(
-  'a folder and what is said of a bucket, its %s, exclude each other',
+  'a folder destination cannot be combined with a bucketâ€™s %s',
   (flag) => {
     const loaded = { config: {}, path: (path: string) => path } as LoadedConfig;
     const meant = () => resolveDestination(loaded, 'bank-a', { folder: '/f', [flag]: 'x' });

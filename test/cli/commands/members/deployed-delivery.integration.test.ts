@@ -70,7 +70,7 @@ const check = async (faults: { name: string; message: string; remedy: string }[]
 };
 
 describe('members of a deployed network', () => {
-  test('are checked and delivered to by the deployed delivery, which is started, and nothing is said to be done', async () => {
+  test('check and deliver start the delivery on AWS, and do not claim that it has finished', async () => {
     const added = await cli('members', 'add', 'bank-a', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_ASKED', state: 'invited', environmentBackupTarget: true });
     expect(starts()).toEqual(['bank-a_2']);
@@ -165,7 +165,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toHaveLength(5);
   });
 
-  test('that were emptied are told to be registered again, and nothing is asked for', async () => {
+  test('members whose destination was emptied are asked to register again, and no delivery starts', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     const emptied = { name: 'EMPTIED', message: 'm', remedy: 'Register it again: all is delivered anew.' };

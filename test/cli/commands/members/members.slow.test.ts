@@ -77,7 +77,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('may stand in the configuration, and are told while they are not registered', async () => {
+  test('members in the config are reported until they are registered', async () => {
     await fixture.configure('members: [ { id: bank-a, folder: ./bank-a } ]\n');
     expect((await cli('members', 'list')).json()).toMatchObject({ code: 'NO_MEMBERS', unregistered: ['bank-a'] });
     expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
@@ -150,7 +150,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-b')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('what lies at a member is read back within a week of `serve`, and a file that was changed suspends it', async () => {
+  test('`serve` re-reads a member’s files within a week, and suspends the member if one has changed', async () => {
     for (const member of ['bank-a', 'bank-b']) await cli('members', 'add', member, '--folder', member, '--deliver');
     await cli('deliver');
     const [name = ''] = (await readdir(join(shareOf('bank-a'), 'chain/consortium'))).filter((each) => /rlp/.test(each));
@@ -171,7 +171,7 @@ describe('members of a network on one machine', () => {
     expect(await readFile(file, 'utf8')).toBe('other bytes');
   });
 
-  test('are told by status: state, lag in blocks and time, fault with its remedy, when it is tried again', async () => {
+  test('status shows each member’s state, lag, fault, remedy and next retry', async () => {
     for (const member of ['bank-a', 'bank-b']) await cli('members', 'add', member, '--folder', member, '--deliver');
     now = new Date('2026-11-01T02:00:00Z');
     const before = (await runCli(['status'], { cwd: fixture.cwd, now: () => now })).stdout;
@@ -358,7 +358,7 @@ describe('members of a network on one machine', () => {
     }
   });
 
-  test('one that is not reached is told, and the others are checked all the same', async () => {
+  test('an unreachable member is reported, and the others are still checked', async () => {
     const before = { ...process.env };
     const busy = createServer((_, answer) => answer.writeHead(503).end()).listen(0, '127.0.0.1');
     await once(busy, 'listening');

@@ -306,7 +306,7 @@ describe('ledgerhold members policy', () => {
     expect(json()).toMatchObject({ ok: true, member: 'bank-a', bucket: 'bank-a-ledger' });
   });
 
-  test('tells with --json whose it is, where, for which role, and the same template', async () => {
+  test('--json has the member, the location, the role and the same template', async () => {
     const { json } = await cli('--for', 'cloudformation', '--member', 'bank-a', '--json');
     expect(json()).toEqual({
       ok: true,

@@ -32,7 +32,7 @@ const sealAnother = async () => {
   await history.seal(Buffer.from('a file'));
 };
 
-describe('the operator sets of a member', () => {
+describe('the operator changes a member’s settings', () => {
   test('that it pauses, which suspends nothing, and goes on with exactly what is missing', async () => {
     await cli('deliver');
     expect((await cli('members', 'set', 'bank-a', '--no-target')).json()).toMatchObject({
@@ -131,7 +131,7 @@ test('the same destination is registered again by the name of the member alone',
   expect((await cli('deliver')).json()).toMatchObject({ members: [{ outcome: 'whole', objects: expect.any(Number) }] });
 });
 
-test('a delivery that meets a damaged receipt tells how it ended for the others', async () => {
+test('a delivery that finds a damaged receipt still reports the other members’ results', async () => {
   await mkdir(join(fixture.cwd, 'bank-b'));
   await cli('members', 'add', 'bank-b', '--folder', 'bank-b', '--deliver');
   await mkdir(join(fixture.cwd, 'vault/deliveries/bank-a'), { recursive: true });

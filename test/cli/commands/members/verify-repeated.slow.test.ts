@@ -81,7 +81,7 @@ describe('a member that comes again', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('remembers nothing that is not proven, and nothing unless asked', async () => {
+  test('saves state only when asked, and only after verification passed', async () => {
     await member('bank-a');
     const [file = ''] = [...(fixture.vault as MemoryVault).objects.keys()].filter((key) => key.endsWith('.rlp'));
     await verify('--vault', 'bank-a');
@@ -94,7 +94,7 @@ describe('a member that comes again', () => {
     expect(existsSync(join(cwd, 'seen.json'))).toBe(false);
   });
 
-  test('is not fooled by a memory that is damaged: nothing is proven, nothing is changed', async () => {
+  test('a damaged state file makes verification fail, and is not changed', async () => {
     await member('bank-a');
     await writeFile(join(cwd, 'seen.json'), '{"format":"ledgerhold/seen/1"');
     const refused = await visit('bank-a');
@@ -112,7 +112,7 @@ describe('a member that comes again', () => {
     expect(JSON.parse(await memory())).toMatchObject({ chains: [{ seals: [{}, {}, { seq: 3 }] }] });
   });
 
-  test('and meanwhile another visit has seen another story, tells so and leaves what that one remembers', async () => {
+  test('reports that a concurrent run saw another history, and keeps that run’s state file', async () => {
     await member('bank-a');
     await member('other', 3, forked);
     await visit('other');
@@ -130,7 +130,7 @@ describe('a member that comes again', () => {
     expect(await memory()).toBe(others);
   });
 
-  test('names a folder that exists, and no single sets', async () => {
+  test('the state file needs an existing folder, and cannot be used with single backups', async () => {
     await member('bank-a');
     expect((await verify('--vault', 'bank-a', '--remember', 'no/seen.json')).exit).toBe(2);
     expect((await verify('1', '--vault', 'bank-a', '--remember', 'seen.json')).exit).toBe(2);
@@ -138,7 +138,7 @@ describe('a member that comes again', () => {
 });
 
 describe('two members', () => {
-  test('that were told different stories find it out by manifests alone, at the first that differs', async () => {
+  test('members that received different histories find the first manifest that differs', async () => {
     await member('bank-a');
     await member('bank-b', 3, forked);
     const exported = join(cwd, 'export/chain/consortium');
@@ -152,7 +152,7 @@ describe('two members', () => {
     }
   });
 
-  test('that have the same are proven, and one that is behind is told', async () => {
+  test('members with the same history pass, and one that is behind is reported', async () => {
     await member('bank-a');
     await member('bank-b');
     await member('slow', 1);
@@ -197,7 +197,7 @@ describe('two members', () => {
     }
   });
 
-  test('of which one has another key are told so', async () => {
+  test('a different signing key is reported', async () => {
     await member('bank-a');
     await writeFile(join(cwd, 'public-key.pem'), generateKeys().publicKey);
     expect((await visit('bank-a')).exit).toBe(1);

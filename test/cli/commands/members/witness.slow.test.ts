@@ -34,7 +34,7 @@ async function grow(): Promise<void> {
 }
 
 describe('a witness on one machine', () => {
-  test('is told as one, and has a share without a chain file', async () => {
+  test('is listed as a witness, and receives no chain files', async () => {
     expect(await filesOf('bank-a')).toEqual([]);
     const { members } = (await cli('members', 'list')).json() as { members: object[] };
     expect(members).toMatchObject([{ chainFiles: false, progress: 1, totals: { files: 0 } }]);
@@ -43,7 +43,7 @@ describe('a witness on one machine', () => {
     }
   });
 
-  test('proves all but the files by an option of its own, whose code is no word for a whole share', async () => {
+  test('a separate option verifies everything but the chain files, with its own result code', async () => {
     const proven = await verify('bank-a', '--no-chain-files', '--remember', 'seen.json');
     expect(proven.exit).toBe(0);
     expect(proven.json()).toMatchObject({ ok: true, code: 'WITHOUT_CHAIN_FILES', remembered: { written: true } });

@@ -52,7 +52,7 @@ describe('after a restore in RDS', () => {
     expect((await network.cli('status', '--json')).json()['warnings']).toEqual([]);
   });
 
-  test('doctor fails while the config names the old instance, and warns until a set is of the new one', async () => {
+  test('doctor fails while the config names the old instance, and warns until the new one has a backup', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     expect((await network.cli('doctor')).stdout).toContain('SourceReplaced');
@@ -84,7 +84,7 @@ describe('after a restore in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a second restore, from a set of the first instance, replaces the instance in use', async () => {
+  test('a second restore, from a backup of the first instance, replaces the instance in use', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('a restore without a `moved` entry refuses the old instance, and only warns if sets have followed', async () => {
+  test('a restore without a `moved` entry refuses the old instance, and only warns if backups have followed', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');

@@ -193,7 +193,7 @@ describe('restore apply of a chain', () => {
     expect(existsSync(join(folder, 'restored', 'chain.rlp'))).toBe(true);
   });
 
-  test('refuses a folder in which something lies, and leaves it alone', async () => {
+  test('refuses a folder that is not empty, and does not change it', async () => {
     await mkdir(join(folder, 'taken'));
     await writeFile(join(folder, 'taken', 'nodekey'), 'key');
     const before = (await client.verbs()).length;
@@ -203,7 +203,7 @@ describe('restore apply of a chain', () => {
     expect(await client.verbs()).toHaveLength(before);
   });
 
-  test('leaves the folder empty when the client refuses blocks, and says what it said', async () => {
+  test('leaves the folder empty when the client rejects blocks, and shows the client’s message', async () => {
     const refused = Buffer.from(fixture.node.chain.blocks[5] ?? []).toString('hex');
     const { exit, json } = await apply('good.json', 'refused', { TOY_REFUSES: refused });
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ImportRefused' } }]);
@@ -221,7 +221,7 @@ describe('restore apply of a chain', () => {
     expect(await readdir(join(folder, 'differs'))).toEqual([]);
   });
 
-  test('fails before the client sees a file whose bytes are not those that were sealed', async () => {
+  test('fails before the client reads a file that differs from the manifest', async () => {
     await cp(join(folder, 'vault'), join(folder, 'damaged'), { recursive: true });
     await plan('damaged', 'damaged.json');
     const file = join(folder, 'damaged/chain/consortium/one-block-4-7.rlp.zst');
@@ -235,7 +235,7 @@ describe('restore apply of a chain', () => {
     expect(existsSync(join(folder, 'from-damaged', 'chain.rlp'))).toBe(false);
   });
 
-  test('fails where the same blocks lie there in other bytes than were sealed', async () => {
+  test('fails if a file has the same blocks but other bytes than the manifest says', async () => {
     await cp(join(folder, 'vault'), join(folder, 'packed-anew'), { recursive: true });
     await plan('packed-anew', 'packed-anew.json');
     const file = join(folder, 'packed-anew/chain/consortium/one-block-4-7.rlp.zst');
@@ -293,7 +293,7 @@ describe('restore apply of a chain', () => {
   });
 });
 
-describe('drill of a chain', () => {
+describe('restore test of a chain', () => {
   beforeAll(async () => {
     await writeFile(join(folder, 'signing-key.pem'), fixture.keys.privateKey, { mode: 0o600 });
     await writeFile(
@@ -351,7 +351,7 @@ nodes:
     expect(await readdir(join(folder, 'drills'))).toEqual([]);
   });
 
-  test('fails where a record was changed after it was sealed', async () => {
+  test('fails if a record was changed after the backup', async () => {
     const record = join(folder, 'vault/chain/consortium/records/one-block-0-3.rlp.zst.json');
     const text = await readFile(record, 'utf8');
     await writeFile(record, text.replace('"transactions":8', '"transactions":9'));

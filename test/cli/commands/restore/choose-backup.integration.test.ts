@@ -19,7 +19,7 @@ const readings = {
   ledger: buildReading('participant', 'ledger-end', 7),
 };
 
-describe('the set that a restore takes', () => {
+describe('the backup that a restore chooses', () => {
   let cwd = '';
   const clean = new Map<string, Buffer>();
   const cli = (args: string[], now = '2026-11-02T00:00:00Z') =>
@@ -60,7 +60,7 @@ describe('the set that a restore takes', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('is the newest that is sound; that its bytes were not read is said', async () => {
+  test('is the newest intact one, with a note that its files were not read', async () => {
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
       exit: 0,
@@ -98,14 +98,14 @@ describe('the set that a restore takes', () => {
     expect((await plan('--full', '--set', '3')).json()).toMatchObject({ code: 'NO_SAFE_SET' });
   });
 
-  test('lacks an artifact, and nothing is said of its order', async () => {
+  test('a backup with a missing file is skipped without a verdict on its order', async () => {
     await rm(inVault(`sets/toy-1/runs/${SLOTS[2]}/1/app.bin`));
     expect((await plan()).json()['passedOver']).toEqual([
       { id: 'toy-1/3', why: [expect.stringMatching(/^the vault does not have .*app.bin$/)] },
     ]);
   });
 
-  test('counts its days from the first capture, not from the seal', async () => {
+  test('a backup’s age counts from its first dump, not from its end', async () => {
     // 30 days after the seal of the newest, and a little more after its first capture.
     const sealed = JSON.parse(await readFile(inVault('sets/toy-1/manifests/00000003.json'), 'utf8')) as {
       sealedAt: string;

@@ -92,7 +92,7 @@ const plan = (...args: string[]) =>
   runCli(['restore', 'plan', '--public-key', 'own.pem', ...args], { cwd: folder, now: () => new Date(clock + 1000) });
 const planFromVault = (...args: string[]) => plan('--vault', './vault', ...args);
 
-describe('the newest set of a participant is ahead of its sequencer’s', () => {
+describe('the newest backup of a participant is ahead of its sequencer’s', () => {
   beforeEach(async () => {
     await backUp('bank', participant(10));
     await backUp('sync', sequencer(20));
@@ -100,7 +100,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
   });
   const AHEAD = 'bank/participant: it is 10.000000 s ahead of sync/sequencer of sync/1';
 
-  test('without a config, the plans choose sets that fit, and name the members', async () => {
+  test('without a config, the plans choose consistent backups, and name the members', async () => {
     expect((await planFromVault('--lost', 'bank', 'sync', '--json')).json()).toMatchObject({
       plans: [
         {
@@ -119,7 +119,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
     });
   });
 
-  test('a plan for that set by name warns, also in its runbook', async () => {
+  test('a plan for that backup by name warns, also in its runbook', async () => {
     const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,
@@ -142,7 +142,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
     expect(json()).toMatchObject({ set: 'sync/1', otherNodes: [{ node: 'bank', set: 'bank/1' }] });
   });
 
-  test('the sets of a sequencer under its former name do not hold a member back', async () => {
+  test('the backups of a sequencer under its former name do not hold a member back', async () => {
     await backUp('renamed', sequencer(40));
     expect((await planFromVault('--node', 'bank', '--json')).json()).toMatchObject({
       set: 'bank/2',
@@ -150,7 +150,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
     });
   });
 
-  test('a member follows the set that its sequencer’s plan has taken, not the newest one', async () => {
+  test('a member’s plan matches the backup that its sequencer’s plan chose, not the newest one', async () => {
     await backUp('sync', sequencer(40));
     const files = await readdir(join(folder, 'vault'), { recursive: true });
     const damaged = join(
@@ -200,7 +200,7 @@ describe('the newest set of a participant is ahead of its sequencer’s', () => 
     });
   });
 
-  test('a sequencer in the config that does not answer is compared by its set', async () => {
+  test('an unreachable sequencer is compared by its backup', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
@@ -232,7 +232,7 @@ test('an app comes back only with a participant that it belongs to and can catch
   });
 });
 
-describe('sets of 35 days ago', () => {
+describe('backups of 35 days ago', () => {
   const WAIVED = { accepted: [{ hazard: 'old', why: expect.stringContaining('does not apply') }] };
   const backUpAll = async (source: KnownReading) => {
     await backUp('all', app(5), participant(10), source);

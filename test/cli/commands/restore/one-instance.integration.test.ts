@@ -86,7 +86,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(readGibibytes(shared)).toBeLessThan(readGibibytes(apart));
   });
 
-  test('loses the snapshot of an expired set, and keeps that of the newest', async () => {
+  test('retention deletes the snapshot of an expired backup, and keeps that of the newest', async () => {
     await using network = await startValidator();
     await network.backUp('validator');
     const { vault, rds, keys, now, folder } = network;
@@ -158,7 +158,7 @@ describe('a validator with both databases on one server in RDS', () => {
     ]);
   });
 
-  test('is not proven by a snapshot of another source', async () => {
+  test('a snapshot of another database does not verify', async () => {
     await using network = await startValidator();
     const { vault } = network;
     const get: Vault['get'] = async (key) => {

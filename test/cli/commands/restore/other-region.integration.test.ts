@@ -47,7 +47,7 @@ describe('restore plan after the loss of a Region', () => {
     await expect(readFile(join(fixture.network.folder, 'refused.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('plans the newest set whose copies are complete, and restores these in the other Region', async () => {
+  test('plans the newest backup whose copies are complete, and restores these in the other Region', async () => {
     await fixture.lose(NAMES);
     const planned = await cli('plan', '--node', 'bank');
     expect(planned).toMatchObject({ exit: 0 });

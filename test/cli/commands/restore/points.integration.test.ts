@@ -118,7 +118,7 @@ describe('restore plan --at', () => {
   });
 });
 
-test('restore plan --at says which set is newer than a log reaches, and which database has no log', async () => {
+test('restore plan --at reports a backup that is newer than the logs, and a database without logs', async () => {
   await using network = await startRdsNetwork();
   const { clock } = network;
   await network.backup('sync', clock.now - 3 * HOUR);

@@ -148,7 +148,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).not.toContain(' import ');
   });
 
-  test('a legacy network that has moved to QBFT is imported under its own genesis, which no second init could set', async () => {
+  test('a legacy network that moved to QBFT is imported with its own genesis', async () => {
     await backUp({ istanbul: { testQBFTBlock: 5 } });
     await plan();
     expect(await apply()).toMatchObject({ exit: 0 });
@@ -172,7 +172,7 @@ describe('the kinds of GoQuorum networks', () => {
   });
 });
 
-test('a branch that the chain has left is drilled by its set', async () => {
+test('a restore test of an abandoned fork runs by its backup’s name', async () => {
   await backUp(QBFT);
   await backUp(QBFT, await extendChain(chain, 5, buildBranch(8, 2)));
   const { exit, stdout } = await cli(['drill', '--set', 'consortium/1']);
@@ -322,7 +322,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('the vault is at block 12') });
   });
 
-  test('a member’s copy that is ahead of a vault that was set back is found, and stops apply', async () => {
+  test('a member’s copy that is ahead of a rolled-back vault stops the restore', async () => {
     await mkdir(join(cwd, 'member'));
     expect(await cli(['members', 'add', 'bank-a', '--folder', join(cwd, 'member'), '--deliver'])).toMatchObject({
       exit: 0,
@@ -369,7 +369,7 @@ describe('private state', () => {
     expect(JSON.stringify(restored['start'])).toMatch(/PRIVATE_CONFIG:\?[^#]* import \S*blocks-10-11/);
   });
 
-  test('a private transaction in a block needs a Tessera that has payloads, and a drill says if it had none', async () => {
+  test('a private transaction needs Tessera’s payloads, and a restore test reports their absence', async () => {
     const transaction = [0, 0, 21_000, new Uint8Array(0), 0, new Uint8Array(64).fill(7), 37, 1, 1];
     chain = await extendChain(chain, 10, [{ transactions: [transaction] }]);
     await backUp(QBFT);

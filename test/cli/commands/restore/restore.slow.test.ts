@@ -20,7 +20,7 @@ const describeHere = built
 
 const STRANGER = ['--vault', 'vault', '--public-key', 'public-key.pem', '--config', 'none.yaml'];
 
-describeHere('restore and drill, as one types them', () => {
+describeHere('restore and restore test from the command line', () => {
   let fixture: CliFixture;
   const cli: CliFixture['run'] = (args) => fixture.run(args);
 
@@ -63,7 +63,7 @@ describeHere('restore and drill, as one types them', () => {
     expect(result.stdout + result.stderr).not.toContain('AGE-SECRET-KEY');
   });
 
-  test('a drill is recorded, and verify and status know of it', async () => {
+  test('a restore test is recorded, and verify and status know of it', async () => {
     const drilled = await cli(['drill', '--identity', 'identity.txt', '--jobs', '3']);
     expect(drilled).toMatchObject({
       status: 0,
@@ -73,7 +73,7 @@ describeHere('restore and drill, as one types them', () => {
     expect((await cli(['status'])).json).toMatchObject({ nodes: [{ drill: { outcome: 'passed' } }] });
   });
 
-  test('a drill that cannot be recorded still says how it ended', async () => {
+  test('a restore test that cannot be recorded still reports its result', async () => {
     const records = join(fixture.folder, 'vault/drills');
     const aside = join(fixture.folder, 'aside');
     await rename(records, aside);
@@ -88,7 +88,7 @@ describeHere('restore and drill, as one types them', () => {
     });
   });
 
-  test('a drill starts a program on the restored databases, as the user who owns them', async () => {
+  test('a restore test starts a program on the restored databases, as the user who owns them', async () => {
     const command = `sh -c 'psql -c "ALTER TABLE names ADD more int" "$DRILL_PARTICIPANT_URL" && test -z "$VALIDATOR_SECRET"'`;
     const result = await cli(['drill', '--identity', 'identity.txt', '--start', command]);
     expect(result).toMatchObject({ status: 0, json: { code: 'DRILL_PASSED' } });
@@ -112,7 +112,7 @@ describeHere('restore and drill, as one types them', () => {
     });
   });
 
-  test('a stranger with vault, key and identity can drill, and is told how to get the files', async () => {
+  test('the vault, public key and decryption key are enough to test a restore and to get the files', async () => {
     const drilled = await cli(['drill', '--identity', 'identity.txt', ...STRANGER]);
     expect(drilled).toMatchObject({ status: 0, json: { code: 'DRILL_PASSED', record: null } });
     const planned = await cli(['restore', 'plan', '--out', 'stranger.json', ...STRANGER]);
@@ -213,7 +213,7 @@ describeHere('restore and drill, as one types them', () => {
     expect(await two('apply', 'changed.json', '--fenced')).toMatchObject(missing);
   });
 
-  test('the participant may follow by itself once the app was restored from the same set', async () => {
+  test('the participant may follow by itself once the app was restored from the same backup', async () => {
     const restore = async (only: string) => {
       const planned = await cli(['restore', 'plan', '--only', only, '--out', `${only}.json`]);
       if (planned.status !== 0) return planned;

@@ -169,7 +169,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     remedy: expect.stringContaining(remedy),
   });
 
-  test('is not safe until AWS has copied the set and its snapshots to the second vault', async () => {
+  test('is not safe until AWS has copied the backup and its snapshots to the second vault', async () => {
     const s3 = await startFaultyS3();
     s3.memory.owners.set('second', '222222222222');
     process.env['AWS_ENDPOINT_URL_S3'] = s3.endpoint;
@@ -196,7 +196,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     }
   });
 
-  test('copies the set to a second vault that AWS does not fill, and says that no snapshot gets there', async () => {
+  test('copies the backup to a second vault outside AWS, and warns that snapshots are not copied', async () => {
     await withSecond('{ folder: ./second }');
     const uncopied = (component: string) => missing(`the snapshot of ${component} has no copy`, 'remove `secondVault`');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({

@@ -130,7 +130,7 @@ ${more}`,
     expect([exit, stderr]).toEqual([0, expect.stringContaining(`it is not known whether ${SIGNING} is new`)]);
   });
 
-  test('warns of a key that is not new, and records which KMS keys the set needs', async () => {
+  test('warns of a key that is not new, and records which KMS keys the backup needs', async () => {
     const arn = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     await inParticipant(`INSERT INTO common_kms_metadata_store VALUES ('1220${'7c'.repeat(32)}', '${arn}', 0, NULL)`);
     const { exit, stdout, stderr } = await cli(['rotation', 'begin', '--key', SIGNING]);
@@ -165,7 +165,7 @@ ${more}`,
     expect(await setsNow()).toBe(before);
   });
 
-  test('is not safe while the second vault lacks the set, and is once it has it', async () => {
+  test('is not safe while the second vault lacks the backup, and is once it has it', async () => {
     await writeFile(join(cwd, 'occupied'), 'a file');
     await config('behind.yaml', './occupied/second');
     const behind = await json('rotation', 'begin', '--key', SIGNING, '--config', 'behind.yaml');

@@ -37,7 +37,7 @@ async function play(execution: FakeExecution): Promise<void> {
 }
 
 describe('backup of a node that is deployed', () => {
-  test('starts an execution, tells its states, and ends with the set as the local verb does', async () => {
+  test('starts an execution, shows its states, and prints the backup like the local command', async () => {
     on.fake.onStart = play;
     const { exit, json, stderr } = await cli(['backup', '--slot', 'before-upgrade', '--reason', 'pre-upgrade']);
     expect(json()).toMatchObject({
@@ -63,7 +63,7 @@ describe('backup of a node that is deployed', () => {
     });
   });
 
-  test('at a sealed slot says so, and at one that is running ends with 4', async () => {
+  test('reports a scheduled time that is already backed up, and exits with 4 if it is running', async () => {
     on.fake.onStart = play;
     await cli(['backup', '--slot', 'a']);
     expect((await cli(['backup', '--slot', 'a'])).json()).toMatchObject({ code: 'ALREADY_SEALED', set: 'toy-1/1' });
@@ -89,7 +89,7 @@ describe('backup of a node that is deployed', () => {
     expect((failed.json()['error'] as { remedy: string }).remedy).not.toBe('');
   });
 
-  test('does not call a set good that the stack took of another instance than the config names', async () => {
+  test('fails if the stack backed up another instance than the config names', async () => {
     const playOn = (instance: string) => async (execution: FakeExecution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       steps.ports.captures.source = () => ({ kind: 'rds', at: `rds:instance:${instance}` });
@@ -146,7 +146,7 @@ describe('backup of a node that is deployed', () => {
     expect(on.fake.log).not.toContain('StopExecution');
   });
 
-  test('refuses before any call what is no slot', async () => {
+  test('rejects an invalid --slot before any AWS call', async () => {
     expect((await cli(['backup', '--slot', 'no slot'])).exit).toBe(2);
     expect(on.fake.log).toEqual([]);
   });
@@ -217,7 +217,7 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
   });
 
-  test('tells an execution that died while its lease lives as failed, and not as running', async () => {
+  test('reports a dead execution as failed, even while its lease is valid', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
       execution.end('ABORTED');

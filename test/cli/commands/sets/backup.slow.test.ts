@@ -24,7 +24,7 @@ describeHere('backup of a validator at work', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('seals a proven set, whose slot is then done, and which verify proves', async () => {
+  test('stores a backup that verifies, and does not repeat it for the same scheduled time', async () => {
     const first = await cli(['backup', '--slot', '2026-11-21T10:00:00+01:00', '--reason', 'pre-upgrade']);
     expect(first.json).toMatchObject({
       ok: true,
@@ -40,7 +40,7 @@ describeHere('backup of a validator at work', () => {
     expect(doctor.json).toMatchObject({ ok: true, code: 'HEALTHY' });
   });
 
-  test('whose Scan is away is sealed with a warning, told on stderr and in the JSON', async () => {
+  test('finishes with a warning, on stderr and in the JSON, if Scan is unreachable', async () => {
     const yaml = fixture.yaml.replace('    identities:', '    scan: http://127.0.0.1:9\n    identities:');
     const outcome = await cli(['backup', '--slot', 'scan-away', '--config', await fixture.config('scan.yaml', yaml)]);
     expect(outcome.json).toMatchObject({ ok: true, code: 'SEALED' });
@@ -59,7 +59,7 @@ describeHere('backup of a validator at work', () => {
     return { run, result };
   };
 
-  test('a slot that is run again while it runs gives one set', async () => {
+  test('two overlapping runs for one scheduled time make one backup', async () => {
     const before = await setsNow();
     const { result } = await claimed('twice', '200 kB/s');
     expect(await cli(['backup', '--slot', 'twice'])).toMatchObject({ status: 4, json: { code: 'SLOT_RUNNING' } });
@@ -71,27 +71,24 @@ describeHere('backup of a validator at work', () => {
     ['withheld', 'KeysNotGivenOut'],
     ['not-found', 'IdentitiesNotServed'],
     ['unauthorized', 'NotAnAdministrator'],
-  ])(
-    'an endpoint that answers with %s costs the set its identities, and not the databases: %s',
-    async (fault, name) => {
-      const before = await setsNow();
-      fixture.validator.fail(fault);
-      const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => fixture.validator.fail(undefined));
-      const reported = { name, message: expect.any(String), remedy: expect.any(String) };
-      expect(result.json).toMatchObject({
-        ok: false,
-        code: 'SEALED_WITHOUT_IDENTITIES',
-        verdict: 'proven',
-        error: reported,
-      });
-      expect(result.status).toBe(4);
-      expect(await setsNow()).toBe(before + 1);
-      expect((await cli(['verify', '--deep', '--identity', 'identity.txt'])).json).toMatchObject({
-        code: 'PROVEN_DEEP',
-      });
-      expect(result.stdout + result.stderr).not.toContain(fixture.secret);
-    },
-  );
+  ])('if the endpoint answers with %s, the backup has the databases but no identities: %s', async (fault, name) => {
+    const before = await setsNow();
+    fixture.validator.fail(fault);
+    const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => fixture.validator.fail(undefined));
+    const reported = { name, message: expect.any(String), remedy: expect.any(String) };
+    expect(result.json).toMatchObject({
+      ok: false,
+      code: 'SEALED_WITHOUT_IDENTITIES',
+      verdict: 'proven',
+      error: reported,
+    });
+    expect(result.status).toBe(4);
+    expect(await setsNow()).toBe(before + 1);
+    expect((await cli(['verify', '--deep', '--identity', 'identity.txt'])).json).toMatchObject({
+      code: 'PROVEN_DEEP',
+    });
+    expect(result.stdout + result.stderr).not.toContain(fixture.secret);
+  });
 
   test.each([
     [
@@ -123,7 +120,7 @@ describeHere('backup of a validator at work', () => {
     expect(result.status).toBe(1);
   });
 
-  test('an interrupted run ends with 130, leaves no set and nothing half-written, and the slot can be run again', async () => {
+  test('an interrupted run exits with 130, leaves no partial backup, and can be repeated', async () => {
     const before = await setsNow();
     const { run, result } = await claimed('interrupted', '2 kB/s');
     await sleep(500);
@@ -137,7 +134,7 @@ describeHere('backup of a validator at work', () => {
     expect(again.json).toMatchObject({ code: 'SEALED', fence: 2 });
   });
 
-  test('a schema that is not known is sealed, and ends with 3', async () => {
+  test('a database with an unknown schema is backed up, with exit code 3', async () => {
     const client = await connectPostgres(fixture.network.appUrl);
     const schema = (
       await client.query("SELECT schemaname FROM pg_tables WHERE tablename = 'store_last_ingested_offsets'")

@@ -136,7 +136,7 @@ nodes:
     expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
   });
 
-  test('lose their snapshots with their set, and a lost one is found', async () => {
+  test('snapshots are deleted with their backup, and a missing one is detected', async () => {
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const old = (await snapshots()).map(({ id }) => id);
     expect(await cli('backup')).toMatchObject({ exit: 0 });

@@ -47,7 +47,7 @@ ${ROLES.map(component).join('\n')}
     runCli([...args, '--json'], { cwd, env: { ...process.env, ...env }, now: () => new Date(now) });
   const filesOf = (set: string) => ROLES.map((role) => `${role}=${set}-${role}.dump`);
 
-  test('makes a proven set of dumps in order, which is as old as they are', async () => {
+  test('imports correctly ordered dumps as a verified backup, dated like the dumps', async () => {
     const done = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('a'));
     expect(done.json()).toMatchObject({ code: 'SEALED', set: 'sync/1' });
     const status = await cli('2026-11-22T08:00:00Z', 'status');
@@ -114,7 +114,7 @@ ${ROLES.map(component).join('\n')}
     expect(later.json()).toMatchObject({ code: 'SEALED' });
   });
 
-  test('makes no set of dumps in the wrong order', async () => {
+  test('refuses dumps that were taken in the wrong order', async () => {
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('b'));
     expect({ exit: refused.exit, code: refused.json()['code'] }).toEqual({ exit: 1, code: 'ORDER_VIOLATED' });
     expect(refused.stdout).toContain('Try an older dump of the node that is ahead');
@@ -137,7 +137,7 @@ ${ROLES.map(component).join('\n')}
     ['a folder without a dump', [...filesOf('a').slice(1), 'participant=.'], 3, /folder without toc.dat/],
     ['a time to come', [...filesOf('a'), '--dumped-at', '2027-01-01'], 2, /in the future/],
     ['a file that is cut off', [...filesOf('a').slice(1), 'participant=cut.dump'], 1, /damaged/],
-  ])('names %s, and makes no set', async (_, words, exit, message) => {
+  ])('names %s, and makes no backup', async (_, words, exit, message) => {
     writeFileSync(join(cwd, 'cut.dump'), readFileSync(join(cwd, 'a-participant.dump')).subarray(0, -5000));
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...words);
     expect({ exit: refused.exit, printed: JSON.stringify(refused.json()) }).toEqual({

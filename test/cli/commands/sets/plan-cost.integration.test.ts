@@ -103,7 +103,7 @@ describe('the cost that plan prints', () => {
     expect(stdout).toMatch(/A month on AWS {2}about \$\d+\.\d\d; of it the runs themselves \$0\.\d\d/);
   });
 
-  test('takes the sizes of databases from the newest set, and follows retention and schedule', async () => {
+  test('takes the sizes of databases from the newest backup, and follows retention and schedule', async () => {
     await setOf(400);
     await editConfig((text) => `${text}retention: { keepLast: 1 }\n`);
     const cost = await planned();

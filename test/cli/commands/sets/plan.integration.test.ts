@@ -28,7 +28,7 @@ test('plan needs no vault before the first deployment, which makes it', async ()
   expect(stdout.trimEnd()).toMatch(/After `cdk deploy`, its schedule starts this run\.$/);
 });
 
-test('verbs that need the vault say how the config gets it, if it is on AWS', async () => {
+test('on AWS, commands that need the vault say how to add it to the config', async () => {
   const { exit, stderr } = await run('backup', AWS);
   expect(exit).toBe(2);
   for (const part of ['vault', 'signing', 'encryption']) {

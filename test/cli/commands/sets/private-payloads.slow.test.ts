@@ -77,7 +77,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is exported, and its payloads captured after it into a set that is proved, and of no member', async () => {
+  test('is exported, then its private payloads are backed up, verified, and sent to no member', async () => {
     for (let n = 0; n < 20; n++) await oneBlock();
     const first = await cli('backup', '--slot', 'one');
     expect(first.json()).toMatchObject({
@@ -125,7 +125,7 @@ nodes:
     });
   });
 
-  test('keeps the chain where the database fails, and the same slot takes the payloads later', async () => {
+  test('keeps the chain’s backup if the database fails, and a retry adds the payloads', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     await client.query('ALTER TABLE encrypted_transaction RENAME TO away');
     await client.query('ALTER TABLE encrypted_raw_transaction RENAME TO away_too');
@@ -154,7 +154,7 @@ nodes:
     expect(refused.json()).toMatchObject({ error: { name: 'ChainNotSealed' } });
   });
 
-  test('is served: a slot is done when both are sealed', async () => {
+  test('under serve, a run is done when both chain and payloads are stored', async () => {
     await oneBlock();
     const served = await cli('serve', '--once');
     expect(served.exit).toBe(0);
@@ -169,7 +169,7 @@ nodes:
     expect((await cli('sets')).json()).toMatchObject({ sets: [{ set: 'consortium-tessera/1' }] });
   });
 
-  test('five runs beside a writer: each set has the payload of every block that it says it covers', async () => {
+  test('in five runs during writes, each backup has the payloads of all blocks that it covers', async () => {
     let writing = true;
     const writer = (async () => {
       while (writing && head + 1 < HIGHEST) {

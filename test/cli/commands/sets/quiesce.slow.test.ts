@@ -135,7 +135,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect((await cli('verify', '--deep')).exit).toBe(0);
   });
 
-  test('makes no set if somebody else may still write, and starts the writers again', async () => {
+  test('makes no backup if somebody else may still write, and starts the writers again', async () => {
     const before = await setsOf(cli);
     const other = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const result = (await cli('backup', '--json')).json();
@@ -231,7 +231,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       await origin?.[Symbol.asyncDispose]();
     });
 
-    test('takes one snapshot, whose positions prove the order, and which is restored once', async () => {
+    test('takes one snapshot with verified positions, and restores it once', async () => {
       const made = created();
       const { exit, stdout, stderr } = await inRds('backup');
       const set = /Sealed node-1\/(\d+)/.exec(stdout)?.[1];
@@ -259,7 +259,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
         },
         /1 row was changed/,
       ],
-    ])('makes no set if a writer comes while RDS makes the snapshot, and %s', async (_what, write, why) => {
+    ])('makes no backup if a writer comes while RDS makes the snapshot, and %s', async (_what, write, why) => {
       const before = await setsOf(inRds);
       isFinished = false;
       const written = duringSnapshot(write);
@@ -283,7 +283,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       expect(await writes()).toBe(true);
     });
 
-    test('deletes the snapshot together with its set', async () => {
+    test('deletes the snapshot together with its backup', async () => {
       const before = snapshots();
       expect(await inRds('backup')).toMatchObject({ exit: 0 });
       const [made = ''] = snapshots().filter((each) => !before.includes(each));

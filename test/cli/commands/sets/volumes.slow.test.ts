@@ -116,7 +116,7 @@ nodes:
     }
   });
 
-  test('comes back by the commands of the plan, and is proved before the node starts', async () => {
+  test('is restored by the plan’s commands, and verified before the node starts', async () => {
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
     expect(await snapshots()).toHaveLength(1);
     expect(await cli('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });

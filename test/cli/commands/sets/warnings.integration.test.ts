@@ -48,7 +48,7 @@ describe('doctor’s look at Scan', () => {
     return ledgerChecks.find(({ id }) => id === 'scan')?.run(context) ?? [];
   };
 
-  test('tells what it says', async () => {
+  test('prints Scan’s answer', async () => {
     const sequencers = [{ migrationId: 4, synchronizerSerial: 1 }];
     const answers: Record<string, unknown> = {
       '/api/scan/v0/active-synchronizer-serial': { serial: 1 },

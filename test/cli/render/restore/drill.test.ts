@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
 
-test('a drill that opened only keys does not speak of servers', () => {
+test('a restore test that opened only keys does not speak of servers', () => {
   const at = Instant.parse('2026-11-21T08:00:00Z');
   const steps = [{ name: 'open keys', outcome: 'passed' as const, milliseconds: 5, text: '1 kB' }];
   const result = {

@@ -24,7 +24,7 @@ const receipts = (notes: Record<string, string>) =>
   >[1];
 
 describe('a capture after a chain', () => {
-  test('notes the history that was sealed before it began, not one that was sealed meanwhile', async () => {
+  test('records the chain backup that finished before it began, not one that finished meanwhile', async () => {
     const fixture = await createHistoryFixture(6);
     await fixture.run('one');
     const { chain } = fixture.node;
@@ -44,7 +44,7 @@ describe('a capture after a chain', () => {
     expect(parseChainCoverageNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
-  test('is refused before its first byte while nothing of the chain is sealed', async () => {
+  test('is refused before reading anything if the chain has no backup yet', async () => {
     const take = async () => {
       throw new Error('it has begun');
     };
@@ -53,7 +53,7 @@ describe('a capture after a chain', () => {
   });
 });
 
-describe('which blocks a set of payloads covers', () => {
+describe('which blocks a backup of payloads covers', () => {
   async function noted() {
     const fixture = await createHistoryFixture(6);
     await fixture.run('one');
@@ -61,7 +61,7 @@ describe('which blocks a set of payloads covers', () => {
     return { vault: fixture.vault, notes };
   }
 
-  test('is told by verify where the history says the same', async () => {
+  test('verify reports the covered blocks if the chain’s history agrees', async () => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts(notes))).toEqual([
       expect.objectContaining({

@@ -67,7 +67,7 @@ describe('createLocalCaptures', () => {
     expect(await captures.finish(handle)).toBe(captured);
   });
 
-  test('a failure comes out of poll and finish as it was thrown, and is told once', async () => {
+  test('poll and finish rethrow the original failure, which is reported once', async () => {
     const { captures, job, events } = fixture();
     const handle = await captures.start(order);
     const failure = new Error('it broke');

@@ -195,7 +195,7 @@ describe('an artifact in pieces', () => {
 });
 
 describe('retention of pieces', () => {
-  test('removes those that no set needs any more', async () => {
+  test('removes chunks that no backup needs any more', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });
@@ -205,7 +205,7 @@ describe('retention of pieces', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: ['EXPIRED'] });
   });
 
-  test('keeps an older set where a piece of the newest is gone', async () => {
+  test('keeps an older backup if a chunk of the newest is missing', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { log: 'x' });
     await backup(vault, 1, { log: 'y' });
@@ -214,7 +214,7 @@ describe('retention of pieces', () => {
     expect(await read(vault, 1)).toBe('x');
   });
 
-  test('of a version that does not know them removes nothing that another set needs', async () => {
+  test('retention by a version without chunks removes nothing that another backup needs', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });
@@ -227,7 +227,7 @@ describe('retention of pieces', () => {
     expect(await read(vault, 2)).toBe('aaay');
   });
 
-  test('leaves those of a run that may still be sealed, and all where a list is damaged', async () => {
+  test('keeps the chunks of an unfinished run, and all chunks if a list is damaged', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const left = 'sets/toy-1/pieces/2026-11-01T01:00:00Z/1/app-000001.tar.zst.age';

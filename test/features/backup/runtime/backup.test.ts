@@ -58,7 +58,7 @@ const options = { executionId: 'test-1' };
 const manifests = (vault: MemoryVault) => listManifestSeqs(vault, run.node);
 
 describe('a backup with the real steps', () => {
-  test('ends with a sealed set, and a second one at its slot does nothing', async () => {
+  test('stores a backup, and a second run for the same time does nothing', async () => {
     const { vault, log, runtime } = fixture();
     const state = await runtime.backup(run, options);
     expect(state.sealManifest).toMatchObject({ set: 'toy-1/1', verdict: 'proven' });
@@ -69,7 +69,7 @@ describe('a backup with the real steps', () => {
     expect(await manifests(vault)).toHaveLength(1);
   });
 
-  test('has no capture at work when a failure is told, leaves the reason and no set, and frees the slot', async () => {
+  test('a failed run stops all dumps, records the reason, stores no backup, and releases its lease', async () => {
     const failure = new CaptureFailed('pg_dump died', 'Look.');
     const { vault, log, runtime } = fixture(async (component, { signal }) => {
       if (component === 'app') throw failure;
@@ -90,7 +90,7 @@ describe('a backup with the real steps', () => {
     });
   });
 
-  test('that is interrupted ends its captures at once, tells why, and rejects with the reason', async () => {
+  test('an interrupted run stops its dumps at once, records why, and rejects with the reason', async () => {
     const stop = new AbortController();
     const reason = new Error('Ctrl-C');
     const { vault, log, runtime } = fixture(async (_, { signal }) => {

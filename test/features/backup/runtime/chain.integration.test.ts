@@ -22,7 +22,7 @@ async function expectSound({ vault, node, records }: HistoryFixture): Promise<vo
 }
 
 describe('a run over a chain', () => {
-  test('exports from genesis in files, and a second one at its slot does nothing', async () => {
+  test('exports from genesis into files, and a second run for the same time does nothing', async () => {
     const it = await createHistoryFixture(10);
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, records: 3, orphaned: 0, head: 9 });
     await expectSound(it);
@@ -33,7 +33,7 @@ describe('a run over a chain', () => {
     expect(again.sealChain).toBeUndefined();
   });
 
-  test('asks a KMS that is throttled at the seal again', async () => {
+  test('retries if KMS throttles the signing of the manifest', async () => {
     const it = await createHistoryFixture(3);
     const sign = jest.spyOn(it.keys.signer, 'sign');
     sign.mockRejectedValueOnce(new KmsUnavailable('a key', 'ThrottlingException'));
@@ -65,7 +65,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('takes whole files of an earlier slot over that was broken off, and reads on from there', async () => {
+  test('reuses the complete files of an interrupted run, and continues from there', async () => {
     const it = await createHistoryFixture(10, { compression: 'zstd' });
     it.node.onBlock = (number) => {
       if (number === 9) throw new Error('killed');
@@ -86,7 +86,7 @@ describe('a run over a chain', () => {
     expect(verified.report).toMatchObject({ status: 'proven', files: 3, findings: [{ code: 'OBJECT_UNCITED' }] });
   });
 
-  test('exports again what an earlier slot left and somebody has changed since', async () => {
+  test('exports again the files of an earlier run that have changed since', async () => {
     const it = await createHistoryFixture(8);
     it.node.onBlock = (number) => {
       if (number === 7) throw new Error('killed');
@@ -115,7 +115,7 @@ describe('a run over a chain', () => {
     ]);
   });
 
-  test('a file of other blocks under the name that is wanted stays, and the new one is told apart', async () => {
+  test('keeps an existing file with other blocks, and gives the new file another name', async () => {
     const it = await createHistoryFixture(4);
     const foreign = Buffer.concat((await buildToyChain(buildBranch(4, 2))).blocks as Uint8Array[]);
     it.vault.objects.set(`chain/${CHAIN_NODE}/one-block-0-3.rlp`, foreign);
@@ -158,7 +158,7 @@ describe('a run over a chain', () => {
     expect([...it.vault.objects.keys()].filter((key) => key.includes('two-block'))).toEqual([]);
   });
 
-  test('a reorganisation after the last file was read seals nothing', async () => {
+  test('a chain reorganization after the last file was read stores no backup', async () => {
     const it = await createHistoryFixture(10);
     const other = await extendChain(it.node.chain, 9, buildBranch(1, 2));
     it.node.onHashes = () => {
@@ -171,7 +171,7 @@ describe('a run over a chain', () => {
   test.each([
     ['a record', `records/one-block-4-7.rlp.json`, 'the records of this slot lead to block 3'],
     ['a file', 'one-block-4-7.rlp', 'one-block-4-7.rlp is missing'],
-  ])('%s that somebody removes before the seal is missed, and nothing is sealed', async (_, name, message) => {
+  ])('no backup is stored if %s is removed before the manifest is written', async (_, name, message) => {
     const it = await createHistoryFixture(10);
     it.node.onBlock = (number) => {
       if (number === 9) it.vault.objects.delete(`chain/${CHAIN_NODE}/${name}`);

@@ -227,7 +227,7 @@ describe('a Map', () => {
     expect(seen).toEqual(items.map((value, index) => ({ value, index })));
   });
 
-  test('that fails starts no other item, and has none at work when the failure is told', async () => {
+  test('a failed item starts no other, and none is running when the failure is reported', async () => {
     const log: string[] = [];
     const error = broken();
     const work = async ({ item }: Given, signal: AbortSignal) => {

@@ -27,7 +27,7 @@ test('a copy has every byte, whatever is left of the last step', () => {
   }
 });
 
-test('a removed file loses its name first, so that whoever reads it can tell that it is cut', async () => {
+test('a file is unlinked before it is truncated, so that a reader can detect the removal', async () => {
   const path = join(folder, 'old');
   writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
   await using reader = await open(path);

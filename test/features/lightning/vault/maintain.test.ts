@@ -163,7 +163,7 @@ describe('the entries in a vault', () => {
     expect(shipped.warnings).toHaveLength(2);
   });
 
-  test('are not mended for a replica that was set back, or by another one', async () => {
+  test('are not repaired for a rolled-back replica, or by another replica', async () => {
     using shipped = new Shipped();
     using older = new Shipped();
     await shipped.write(1, 5);

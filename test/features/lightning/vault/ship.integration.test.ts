@@ -113,7 +113,7 @@ describe('a vault beside a replica', () => {
     }
   });
 
-  test('takes nothing from a second shipper, or from a replica that was set back', async () => {
+  test('accepts nothing from a second shipper, or from a rolled-back replica', async () => {
     await using replica = await ReplicaFixture.start();
     await using older = await ReplicaFixture.start();
     const vault = new MemoryVault();

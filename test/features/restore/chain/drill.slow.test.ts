@@ -86,7 +86,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(Buffer.concat(ours).equals(await readFile(file))).toBe(true);
   });
 
-  test('passes its drill: another geth comes to the same head and state root, and nothing is left of it', async () => {
+  test('passes its restore test: a new geth reaches the same head and state root, and is cleaned up', async () => {
     const dir = join(folder.path, 'drills');
     await mkdir(dir);
     const result = await drillOf(chain, binary, [], dir);
@@ -135,7 +135,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     await node.stop();
   });
 
-  test('fails its drill by one changed byte, before the client has seen the file', async () => {
+  test('one changed byte fails the restore test before the client reads the file', async () => {
     const copy = join(folder.path, 'changed');
     await cp(fileURLToPath(chain.vault.url), copy, { recursive: true });
     const vault = createFolderVault(copy);
@@ -150,7 +150,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(result.steps.at(-1)?.name).toMatch(/^import blocks/);
   });
 
-  test('fails its drill with another network’s genesis', async () => {
+  test('fails its restore test with another network’s genesis', async () => {
     const genesis = JSON.parse(await readFile(chain.genesis, 'utf8'));
     const foreign = join(folder.path, 'foreign.json');
     await writeFile(foreign, JSON.stringify({ ...genesis, gasLimit: '0xaf79e1' }));

@@ -57,7 +57,7 @@ const planned = {
 };
 const titles = (lines: readonly string[]) => lines.filter((line) => line.startsWith('## '));
 
-test('the night of one node has its commands in order, and the times of the last good drill', () => {
+test('a node’s runbook lists its commands in order, with the times of the last passed restore test', () => {
   const drill = DrillRecord.parse({
     format: 'ledgerhold/drill/1',
     network: 'acme',
@@ -108,7 +108,7 @@ test('what would fork the network comes first', () => {
   expect(warning).toContain('--lost bank');
 });
 
-test('without a drill and a second person, the page says what is unknown, and asks nobody', () => {
+test('without a restore test or a second approver, the runbook says what is unknown and asks for no approval', () => {
   const lines = formatNodeRunbook({ planned, undo: undefined });
   expect(titles(lines)).not.toContain('## 3. Let somebody approve it');
   expect(lines.join('\n')).toContain('No restore test has passed yet');

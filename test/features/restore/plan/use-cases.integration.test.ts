@@ -67,7 +67,7 @@ nodes:
 afterEach(() => rm(cwd, { recursive: true }));
 
 describe('planRestore', () => {
-  test('plans the newest set of the only node, and writes its runbook', async () => {
+  test('plans the newest backup of the only node, and writes its runbook', async () => {
     expect(await plan(await loadContext(), { runbook: true })).toMatchObject({
       kind: 'node',
       plan: { set: 'bank/2' },
@@ -90,7 +90,7 @@ describe('planRestore', () => {
     await expect(plan(await loadContext(), request)).rejects.toThrow('the folder plans exists');
   });
 
-  test('writes nothing if no set is usable', async () => {
+  test('writes nothing if no backup is usable', async () => {
     const ctx = await loadTestContext({ ...createOptions(), clock: { now: () => new Date('2030-01-01T00:00:00Z') } });
     expect(await plan(ctx, { lost: ['bank'], out: 'plans' })).toMatchObject({ status: 'repair-needed', folder: null });
     expect(await readdir(cwd)).not.toContain('plans');

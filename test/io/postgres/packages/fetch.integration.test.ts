@@ -74,7 +74,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(asked).toEqual([`/t/token/conda-forge/${PATH}`, '/store/1?signed']);
   });
 
-  test('knows the folder that it lies in, and its strings stay where they were', async () => {
+  test('the binary’s folder path is patched without moving its other strings', async () => {
     const { folder } = await installPostgresUnlessCached(offer, options('$&ä'));
     const [before, after] = await Promise.all(
       [join(root, 'files'), folder].map((each) => readFile(join(each, 'bin/postgres'))),

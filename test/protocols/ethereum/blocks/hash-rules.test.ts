@@ -78,7 +78,7 @@ describe('the hash of a legacy IBFT header', () => {
     expect(hashBy(header({ extra: extra(`f843b841${'07'.repeat(65)}`) }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('is that of the bytes as they lie if anything follows the list, as in GoQuorum', () => {
+  test('is the hash of the raw bytes if data follows the list, as in GoQuorum', () => {
     const trailing = header({ extra: Buffer.concat([extra('c0'), Uint8Array.of(1, 2, 3)]) });
     expect(rules(trailing)).toEqual(['keccak']);
     expect(() => hashBy(trailing, 'ibft')).toThrow(BlockDamaged);
@@ -107,7 +107,7 @@ describe('the hash of a BFT header', () => {
     expect(hashBy(encoded)).toBe(plain([...kept, Uint8Array.of(), []]));
   });
 
-  test('of a genesis is tried as it lies first', () => {
+  test('a genesis block’s hash is first tried on its raw bytes', () => {
     expect(rules(header({ extra: RLP.encode([...kept, zeros(4), []]) }))).toEqual(['keccak', 'ibft2', 'qbft']);
   });
 
@@ -117,7 +117,7 @@ describe('the hash of a BFT header', () => {
     ['a list of six', RLP.encode([...kept, 1, seals, 1])],
     ['a list of five with a string for the seals', RLP.encode([...kept, 1, zeros(3)])],
     ['a list that is longer than it', bytes('c501')],
-  ])('is that of the header as it lies if extra data is %s', (_what, extra) => {
+  ])('is the hash of the raw header if extra data is %s', (_what, extra) => {
     const encoded = header({ number: 1, extra });
     expect(rules(encoded)).toEqual(['keccak']);
     expect(hashBy(encoded)).toBe(toHex(keccak(encoded)));

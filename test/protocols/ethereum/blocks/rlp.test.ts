@@ -29,7 +29,7 @@ describe('an item of RLP', () => {
     );
   });
 
-  test('that is cut anywhere is refused, and its length is not told before its head is there', () => {
+  test('truncated input is refused, and has no length until its header is complete', () => {
     fc.assert(
       fc.property(item, fc.nat(), (value, at) => {
         const encoded = RLP.encode(value);
@@ -53,7 +53,7 @@ describe('an item of RLP', () => {
 });
 
 describe('a list', () => {
-  test('tells where its items begin', () => {
+  test('reports the offsets of a list’s items', () => {
     const into: number[] = [];
     const list = RLP.encode([Uint8Array.of(1), new Uint8Array(60), [Uint8Array.of(2)]]);
     expect(readItemOffsets(list, 0, list.length, into)).toBe(3);

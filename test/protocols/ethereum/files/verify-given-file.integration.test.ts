@@ -47,7 +47,7 @@ describe('an era archive', () => {
     ['.era1', 7, 11, '0xda78100d'],
     ['1a7580dc', 34, 38, '0x1a7580dc'],
     ['d226371d', 40, 54, '0xd226371d'],
-  ])('of geth, %s, is proven', async (part, first, last, hash) => {
+  ])('a file from geth, %s, verifies', async (part, first, last, hash) => {
     const { name, bytes } = archive(part);
     const [report, ...others] = await verify(name, bytes);
     expect(others).toEqual([]);
@@ -203,7 +203,7 @@ describe('a tar archive', () => {
 });
 
 describe('a file in bzip2', () => {
-  test('is proven', async () => {
+  test('an intact file verifies', async () => {
     expect(await verify('a.rlp.bz2', bzip2(blocks(0, 6)))).toMatchObject([
       { compression: 'bzip2', blocks: 6, problems: [] },
     ]);

@@ -40,7 +40,7 @@ const asked = (monitor: ChainNode, validators: readonly ChainNode[], more: Parti
 });
 
 describe('agreement', () => {
-  test('ends at the monitor’s height where all say the same, and keeps what each said', async () => {
+  test('ends at the monitor node’s height if all nodes agree, and records each answer', async () => {
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), node('b', 120)]));
     expect(evidence).toMatchObject({ end: { number: 100, hash: hash(0, 100) }, rule: 'all', monitor: 'm' });
     expect(evidence.answers).toMatchObject([
@@ -91,13 +91,13 @@ describe('agreement', () => {
     expect(words).toEqual(new Set(['a agrees', 'b agrees', 'quiet silent', 'stranger another chain']));
   });
 
-  test('finds nothing below the lowest block that was asked for, and says who said what', async () => {
+  test('does not search below the lowest requested block, and reports each node’s answer', async () => {
     const stalled = findHighestAgreedBlock(60, 1e9, asked(node('m', 100), [node('a', 100), node('fork', 100, 50, 3)]));
     const message = expect.stringContaining(`fork has ${hash(3, 60)} for block 60`);
     await expect(stalled).rejects.toMatchObject({ name: 'ConsensusStalled', message });
   });
 
-  test('a monitor that is behind the history is told apart from a stall', async () => {
+  test('a monitor node that is behind the backups is distinguished from a stalled chain', async () => {
     await expect(findHighestAgreedBlock(101, 1e9, asked(node('m', 100), [node('a', 200)]))).rejects.toMatchObject({
       name: 'NodeBehind',
     });

@@ -58,7 +58,7 @@ describe('blocks of a node', () => {
     expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
   });
 
-  test('come from another client than the config says too, and somebody is told', async () => {
+  test('blocks from another client than configured are read, with a warning', async () => {
     await using watched = await fixture({ dialect: 'quorum' }, { client: 'besu' });
     expect(await read(watched)).toBe(COUNT);
     expect(watched.warnings).toEqual(['node-1 is quorum, but the config says besu']);
@@ -324,7 +324,7 @@ describe('what a node says of its chain', () => {
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('is not that it has no final block when it cannot tell', async () => {
+  test('a failed query is not mistaken for a node without a final block', async () => {
     await using watched = await fixture();
     const error = { code: -32603, message: 'internal error' };
     watched.fake.plan({ error }, { error });

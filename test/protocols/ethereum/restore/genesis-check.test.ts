@@ -28,7 +28,7 @@ describe('a genesis file', () => {
     alloc: {},
   };
 
-  test('that makes the block is told so, in whatever way it writes numbers and names', () => {
+  test('a matching genesis file passes, however it writes numbers and names', () => {
     expect(findGenesisDifferences(genesis, block, keccak)).toEqual([]);
     const { extraData, gasLimit, ...rest } = genesis;
     expect(findGenesisDifferences({ ...rest, extradata: extraData, gaslimit: gasLimit }, block, keccak)).toEqual([]);
@@ -53,7 +53,7 @@ describe('a genesis file', () => {
     ['mixHash', { mixHash: '0x1' }],
     ['coinbase', { coinbase: `0x${'11'.repeat(20)}` }],
     ['alloc', { alloc: { ['22'.repeat(20)]: { balance: '1' } } }],
-  ])('of another network is told by its %s', (name, other) => {
+  ])('another network’s genesis file is detected by its %s', (name, other) => {
     expect(findGenesisDifferences({ ...genesis, ...other }, block, keccak)).toEqual([name]);
   });
 });

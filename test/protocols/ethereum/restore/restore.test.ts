@@ -29,7 +29,7 @@ const steps = (client: Client, files: readonly PlannedChainFile[], vault = '/vau
 const checked = (name: string) => `echo '${digest}  ${name}' | sha256sum --check --strict -`;
 
 describe('the commands of a restore by hand', () => {
-  test('geth reads what is plain or gzip as it lies, one file at a time, after init', () => {
+  test('geth imports plain and gzip files directly, one at a time, after init', () => {
     expect(steps('geth', [planned(0, 9, 'none'), planned(10, 19, 'gzip')])).toEqual([
       "geth --datadir '/my data' init genesis.json",
       checked('/vault/chain/c/one-block-0-9.rlp'),
@@ -60,7 +60,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('GoQuorum is told of Tessera by PRIVATE_CONFIG, or that there is none', () => {
+  test('PRIVATE_CONFIG points GoQuorum to Tessera, or says that there is none', () => {
     expect(steps('quorum', [planned(0, 9, 'none')]).filter((line) => line.includes('geth'))).toEqual([
       `PRIVATE_CONFIG="\${PRIVATE_CONFIG:-ignore}" geth --datadir '/my data' init genesis.json`,
       `PRIVATE_CONFIG="\${PRIVATE_CONFIG:-ignore}" geth --datadir '/my data' import /vault/chain/c/one-block-0-9.rlp`,
@@ -68,7 +68,7 @@ describe('the commands of a restore by hand', () => {
     expect(CLIENT_COMMANDS.quorum.notInFiles.join()).toMatch(/Tessera.*raft-wal/s);
   });
 
-  test('a file in a bucket is fetched, checked where it then lies, and removed', () => {
+  test('a file in a bucket is downloaded, checked on disk, and removed', () => {
     expect(steps('geth', [planned(0, 9, 'none')], 's3://bucket/prefix').slice(2)).toEqual([
       'aws s3 cp s3://bucket/prefix/chain/c/one-block-0-9.rlp /scratch/one-block-0-9.rlp',
       checked('/scratch/one-block-0-9.rlp'),

@@ -16,7 +16,7 @@ const CHAINS = [
   ['ibft', 'chain-node1.rlp', 139],
 ] as const;
 
-describeWithRecordings('the seals of recorded chains', () => {
+describeWithRecordings('validator signatures of recorded chains', () => {
   test.each(CHAINS)('%s/%s: three of four validators have committed each block', async (chain, file, last) => {
     const { problems, ranges } = await verifySealedChain(
       readFileSync(getRecordingPath(`private-chains/${chain}/${file}`)),

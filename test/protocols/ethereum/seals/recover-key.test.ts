@@ -41,7 +41,7 @@ describeWithNative(() => {
   });
 });
 
-describeWithRecordings('the seals of recorded chains', () => {
+describeWithRecordings('validator signatures of recorded chains', () => {
   test.each(['qbft', 'ibft'])(
     'of %s have the same signers in WebAssembly, also with another recovery number',
     async (name) => {

@@ -34,8 +34,8 @@ async function prove(protocol: Sealing, blocks: readonly Partial<SealedBlock>[],
   return verifySealedChain(Buffer.concat(await buildSealedChain(whole)), { config });
 }
 
-describe('the seals of a chain', () => {
-  test.each(PROTOCOLS)('of %s prove who committed each block', async (protocol) => {
+describe('a chain’s validator signatures', () => {
+  test.each(PROTOCOLS)('signatures of %s show who committed each block', async (protocol) => {
     const { problems, ranges } = await prove(protocol, [{}, {}, {}, {}, {}, {}]);
     const most = protocol === 'clique' ? 1 : 4;
     expect(problems).toEqual([]);
@@ -104,15 +104,18 @@ describe('votes', () => {
     ]);
   });
 
-  test.each(['qbft', 'ibft', 'ibft2'] as const)('in %s: a validator that has left seals nothing', async (protocol) => {
-    const blocks = [...changing(true).slice(0, 6), { validators: [b, c, d, e], signers: [a, b, c, d], proposer: c }];
-    const { problems } = await prove(protocol, blocks as Partial<SealedBlock>[]);
-    expect(problems).toMatchObject([
-      { error: 'SealsWrong', block: 7, text: `it has a seal by ${a?.name}, not a validator since block 7` },
-    ]);
-  });
+  test.each(['qbft', 'ibft', 'ibft2'] as const)(
+    'in %s: the signature of a validator that has left does not count',
+    async (protocol) => {
+      const blocks = [...changing(true).slice(0, 6), { validators: [b, c, d, e], signers: [a, b, c, d], proposer: c }];
+      const { problems } = await prove(protocol, blocks as Partial<SealedBlock>[]);
+      expect(problems).toMatchObject([
+        { error: 'SealsWrong', block: 7, text: `it has a seal by ${a?.name}, not a validator since block 7` },
+      ]);
+    },
+  );
 
-  test('are needed: a header that lists others is found, whoever has sealed it', async () => {
+  test('a header that lists other validators is found, whoever signed it', async () => {
     const validators = [a, b, e] as Member[];
     expect((await prove('qbft', [{}, { validators }])).problems).toMatchObject([
       {
@@ -214,7 +217,7 @@ describe('what a genesis says', () => {
         { block: 3, '2FPlus1Enabled': false },
       ],
     },
-  ])('asks for the newer quorum from its block on, also of those who sealed before: %j', async (config) => {
+  ])('requires the newer quorum from its first block on, also of earlier signers: %j', async (config) => {
     const six = await createMembers(6);
     const block = { protocol: 'ibft', validators: six, proposer: six[0] as Member, signers: six.slice(0, 3) } as const;
     const blocks = await buildSealedChain([block, block, block, block]);
@@ -295,8 +298,8 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
   });
 });
 
-describe('what is kept of seals', () => {
-  test('does not grow with the blocks, whoever seals them and however short the epochs are', async () => {
+describe('memory for signature checks', () => {
+  test('does not grow with the number of blocks, whoever signs them and however short the epochs are', async () => {
     const validators = await createMembers(9);
     const blocks = Array.from({ length: 82 }, (_, n): SealedBlock => {
       const absent = [n % 9, Math.floor(n / 9) % 9];
@@ -310,7 +313,7 @@ describe('what is kept of seals', () => {
     expect(Object.values(ranges[0]?.sealed ?? {})).toEqual(validators.map(() => 64));
   });
 
-  test('shows a wrong block among good ones with as many seals', async () => {
+  test('finds a wrong block among good ones with as many signatures', async () => {
     const good = { signers: four.slice(1) };
     const { problems } = await prove('qbft', [good, good, { signers: [a, b, e] as Member[] }, good]);
     expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is not a validator` }]);
@@ -324,7 +327,7 @@ describe('what is kept of seals', () => {
   });
 });
 
-describe('validators that headers do not tell', () => {
+describe('validators that are not listed in headers', () => {
   const address = `0x${'88'.repeat(20)}`;
   const nobody = (signers = four): Partial<SealedBlock> => ({ validators: [], signers, proposer: a as Member });
   const toContract = (block: number) => ({
@@ -356,7 +359,7 @@ describe('validators that headers do not tell', () => {
     ]);
   });
 
-  test('must still have sealed each block, and only once', async () => {
+  test('must still have signed each block, and only once', async () => {
     const config = { qbft: { validatorcontractaddress: address } };
     const { problems } = await prove('qbft', [nobody(), nobody([]), nobody([a, a] as Member[])], config);
     expect(problems).toMatchObject([

@@ -238,7 +238,7 @@ describe('splice derive-identities', () => {
     await expect(readFile(join(fixture.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('says what to do if the set has a snapshot of RDS', async () => {
+  test('says what to do if the backup has a snapshot of RDS', async () => {
     const set = { node: 'validator-1', seq: 12 } as unknown as Manifest;
     const captured = async () => ({
       set,

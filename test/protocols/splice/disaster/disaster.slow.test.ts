@@ -112,7 +112,7 @@ describe('the day on which a validator is lost', () => {
     expect(await finished).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
   });
 
-  test('its state of a past time is kept and placed, and the vault is still proven', async () => {
+  test('a snapshot of a past time is stored and placed, and the vault still verifies', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
     const at = `${new Date(Date.now() - 3_600_000).toISOString().slice(0, 19)}Z`;
     const answer = buildDataSnapshot({

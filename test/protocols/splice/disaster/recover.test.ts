@@ -150,7 +150,7 @@ describe('splice recover', () => {
     });
   });
 
-  test('speaks against restoring a set of the old participant, and not of the new one', async () => {
+  test('warns against restoring a backup of the old participant, but not of the new one', async () => {
     const dump = buildIdentitiesDump('alice');
     const check = (id: unknown) => {
       const set = { facts: { 'participant.identity': id } } as unknown as Manifest;
@@ -246,7 +246,7 @@ describe('splice recover', () => {
     expect([...fixture.vault.objects.keys()]).toEqual([]);
   });
 
-  test('says where else identities can come from if no set has any', async () => {
+  test('says where else identities can come from if no backup has any', async () => {
     const facts = { 'identities.absent': 'kept-elsewhere', 'identities.why': 'the safe' };
     const newest = { components: [{ component: 'identities', role: 'identities' }], facts } as unknown as Manifest;
     const error = await captureRejection(
@@ -256,7 +256,7 @@ describe('splice recover', () => {
     expect(error.message).toContain('the safe');
   });
 
-  test('says the same if there is no set at all', async () => {
+  test('says the same if there is no backup at all', async () => {
     const error = await captureRejection(recover.run(nodeWith(), fixture.ports()));
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
   });
