@@ -101,7 +101,7 @@ nodes:
     servers?.restore.find(({ run }) => run.includes(`--stanza=${role} `))?.run ?? '';
 
   test(
-    'loses its sequencer’s server, comes back by the archived logs in order, and goes on',
+    'after losing its sequencer’s server, the network is restored in order from archived logs and resumes',
     async () => {
       network.start();
       await sleep(3 * APART * 1000 + 3000);

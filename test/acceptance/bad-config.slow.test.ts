@@ -74,7 +74,7 @@ const BAD: readonly (readonly [what: string, from: string | RegExp, to: string, 
   ['an age recipient that is none', /age1[a-z0-9]+/, 'AGE-SECRET-KEY-1SENTINEL', /:4:16/, /private key/],
 ];
 
-describe('a config that says what it may not', () => {
+describe('an invalid config', () => {
   let folder: string;
   let there: Listener;
   let good: string;
@@ -119,22 +119,25 @@ nodes:
     return waitForResult(spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: folder, env }));
   }
 
-  test.each(BAD)('%s ends with 2, the place, no call and nothing written', async (_what, from, to, place, says) => {
-    const yaml = good.replace(from, to);
-    expect(yaml).not.toBe(good);
-    const before = { calls: there.calls, files: await readdir(folder) };
-    const result = await cli(yaml, ['backup']);
-    expect(result).toMatchObject({ status: 2, json: { ok: false, code: 'CONFIG_INVALID' } });
-    const { name, message = '', remedy } = result.json.error ?? {};
-    expect({ name, remedy }).toEqual({ name: 'ConfigInvalid', remedy: expect.stringMatching(/\w/) });
-    expect(message).toMatch(new RegExp(`ledgerhold\\.yaml${place.source} `));
-    expect(message).toMatch(says);
-    expect(result.stdout + result.stderr).not.toMatch(/sentinel/i);
-    expect({ calls: there.calls, files: await readdir(folder) }).toEqual(before);
-  });
+  test.each(BAD)(
+    '%s exits with 2 and its position, without any call or write',
+    async (_what, from, to, place, says) => {
+      const yaml = good.replace(from, to);
+      expect(yaml).not.toBe(good);
+      const before = { calls: there.calls, files: await readdir(folder) };
+      const result = await cli(yaml, ['backup']);
+      expect(result).toMatchObject({ status: 2, json: { ok: false, code: 'CONFIG_INVALID' } });
+      const { name, message = '', remedy } = result.json.error ?? {};
+      expect({ name, remedy }).toEqual({ name: 'ConfigInvalid', remedy: expect.stringMatching(/\w/) });
+      expect(message).toMatch(new RegExp(`ledgerhold\\.yaml${place.source} `));
+      expect(message).toMatch(says);
+      expect(result.stdout + result.stderr).not.toMatch(/sentinel/i);
+      expect({ calls: there.calls, files: await readdir(folder) }).toEqual(before);
+    },
+  );
 
   test.each([[['plan']], [['doctor']], [['status']], [['drill']], [['serve', '--once']]])(
-    '%s does not begin with it either',
+    '%s refuses the invalid config too',
     async (verb) => {
       const before = there.calls;
       expect(await cli(good.replace('every', 'evry'), verb)).toMatchObject({ status: 2 });
@@ -142,7 +145,7 @@ nodes:
     },
   );
 
-  test('put right, the same config is acted on: the listener would have seen it', async () => {
+  test('the corrected config does reach the listener', async () => {
     expect(await cli(good, ['backup'])).toMatchObject({ status: 4 });
     expect(there.calls).toBeGreaterThan(0);
   });

@@ -42,15 +42,18 @@ describeWithPostgres('a database that cannot be dumped', () => {
     ['a user that the server does not know', (url) => Object.assign(url, { username: 'nobody' }), 2, 'WrongPassword'],
     ['a database that is not there', (url) => Object.assign(url, { pathname: '/nowhere' }), 2, 'NoSuchDatabase'],
     ['another program’s database', (url) => Object.assign(url, { pathname: '/postgres' }), 1, 'WrongDatabase'],
-  ])('%s ends the run by name, shows nothing, and the next run succeeds', async (what, change, status, name) => {
-    const slot = what.replaceAll(/[^a-z]+/g, '-');
-    const env = { PARTICIPANT_DB_URL: changed(fixture.network.participantUrl, change) };
-    const result = await fixture.run(['backup', '--slot', slot], env);
-    expectFailure(result, status, name);
-    expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
-    expectNothingVisible(before, await readVaultState(fixture));
-    await nextSucceeds(slot);
-  });
+  ])(
+    '%s fails the run with a named error and no backup, and the next run succeeds',
+    async (what, change, status, name) => {
+      const slot = what.replaceAll(/[^a-z]+/g, '-');
+      const env = { PARTICIPANT_DB_URL: changed(fixture.network.participantUrl, change) };
+      const result = await fixture.run(['backup', '--slot', slot], env);
+      expectFailure(result, status, name);
+      expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
+      expectNothingVisible(before, await readVaultState(fixture));
+      await nextSucceeds(slot);
+    },
+  );
 
   test.each([
     // 300 kB of some 4 MB.
@@ -71,7 +74,7 @@ describeWithPostgres('a database that cannot be dumped', () => {
     ['some other text though it exits 0', 'echo "-- all is well"; exit 0', 'DumpCutShort'],
     ['one that cannot be run', 'exec /nowhere/pg_dump', 'PostgresToolFailed'],
   ])(
-    'a pg_dump %s ends the run with 4, stores nothing of it, and the next run succeeds',
+    'a pg_dump %s fails the run with exit 4 and stores nothing, and the next run succeeds',
     async (what, script, name) => {
       const slot = what.replaceAll(' ', '-');
       await installMockPgDump(join(fixture.folder, slot), fixture.network.server.tools, script);

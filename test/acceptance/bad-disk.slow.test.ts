@@ -66,7 +66,7 @@ describeWithMounts('a vault on a disk of its own', () => {
 
   // With nothing at all left, with room for the lease, for a receipt or two, for the small artifacts.
   test.each([0, 4096, 65_536, MIB])(
-    'with room for %i bytes the run ends with 4, shows nothing, and the next run succeeds',
+    'with %i bytes free, the run exits with 4 and stores no backup, and the next run succeeds',
     async (room) => {
       const slot = `room-${room}`;
       const empty = await fill(room);
@@ -95,7 +95,7 @@ describeWithMounts('a vault on a disk of its own', () => {
     await nextSucceeds('read-only');
   });
 
-  test('read-only, it can still be verified, listed and shown', async () => {
+  test('a read-only vault can still be verified, listed and shown', async () => {
     mount('-o', 'remount,ro', disk);
     try {
       expect(await readVaultState(fixture, vault)).toEqual(before);
@@ -113,14 +113,14 @@ describeWithMounts('a vault on a disk of its own', () => {
   });
 });
 
-describeWithPostgres('a vault that is no folder', () => {
+describeWithPostgres('a wrong vault path', () => {
   let fixture: CliFixture;
   beforeAll(async () => {
     fixture = await startCliFixture();
   });
   afterAll(() => fixture.stop());
 
-  test('but a file is refused with 5, and the file is left alone', async () => {
+  test('a file in place of the vault is refused with exit 5, and is not changed', async () => {
     await writeFile(join(fixture.folder, 'a-file'), 'precious');
     const config = await fixture.config('file.yaml', fixture.yaml.replace('./vault', './a-file'));
     expectFailure(await fixture.run(['backup', '--config', config]), 5, 'VaultUnfit');
@@ -130,7 +130,7 @@ describeWithPostgres('a vault that is no folder', () => {
     expect(await readText(fixture, 'a-file')).toBe('precious');
   });
 
-  test('but another network’s vault is refused with 2 before anything is asked of the node', async () => {
+  test('another network’s vault is refused with exit 2 before the node is contacted', async () => {
     expect(await fixture.run(['backup', '--slot', 'first'])).toMatchObject({ status: 0 });
     const asked = fixture.validator.requestCount;
     const config = await fixture.config('other.yaml', fixture.yaml.replace('network: acme', 'network: other'));

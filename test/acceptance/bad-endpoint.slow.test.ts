@@ -27,7 +27,7 @@ const WRONG_AUTH: readonly (readonly [what: string, from: RegExp, to: string, na
   ['the validator for a token server', /tokenUrl: .*/, 'tokenUrl: VALIDATOR/readyz', 'NotAToken'],
 ];
 
-describeWithPostgres('a validator whose endpoint does not do what it should', () => {
+describeWithPostgres('a validator with a faulty endpoint', () => {
   let fixture: CliFixture;
   let before: VaultState;
   beforeAll(async () => {
@@ -81,7 +81,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
     await expectDatabasesOf(FAULTS.length);
   });
 
-  test('another participant’s identities are no reason to lose the databases', async () => {
+  test('the databases are still backed up if the endpoint returns another participant’s identities', async () => {
     const registered = `protocol: splice\n    participant: ${fixture.network.who.id}`;
     const config = await fixture.config('registered.yaml', fixture.yaml.replace('protocol: splice', registered));
     const ofRegistered = await (await failing('foreign', 'registered', config)).result;
@@ -91,7 +91,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
     await expectDatabasesOf(2);
   });
 
-  test('wrong settings of the token server are named, before anything is asked of the validator', async () => {
+  test('wrong token server settings are reported before the validator is contacted', async () => {
     const { requestCount } = fixture.validator;
     for (const [what, from, to, name] of WRONG_AUTH) {
       const yaml = fixture.yaml.replace(from, to.replace('VALIDATOR', fixture.validator.url));

@@ -117,7 +117,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     );
   });
 
-  test('with the sequencer first are refused, both timestamps named, though the captures were in order', async () => {
+  test('dumps with an older sequencer are refused with both timestamps, even if the steps ran in order', async () => {
     const refused: Error = await backup('b', 'forked').then(
       () => Promise.reject(new Error('it was sealed')),
       (error: Error) => error,

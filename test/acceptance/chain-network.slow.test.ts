@@ -69,7 +69,7 @@ nodes:
   };
   const backup = () => cli('backup', '--slot', `run-${++slot}`);
 
-  test('is exported run after run, without a gap, at the height of the moment', async () => {
+  test('each run exports up to the current height, without a gap', async () => {
     let head = 10;
     let highest = 10;
     const growing = setInterval(() => setHead((head = Math.min(head + 1, highest))), 25);
@@ -92,7 +92,7 @@ nodes:
     expect(await cli('verify', '--all', '--deep')).toMatchObject({ exit: 0, code: 'PROVEN_DEEP' });
   });
 
-  test('walks back to what a validator that came back behind has, and goes on when it has caught up', async () => {
+  test('the export stops at the height of a lagging validator, and continues when it has caught up', async () => {
     setHead(100);
     nodes[2]?.setHead(95);
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 95 } });
@@ -108,7 +108,7 @@ nodes:
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 105 } });
   });
 
-  test('walks back below the blocks that one validator has of another fork', async () => {
+  test('the export stops below the blocks where one validator is on another fork', async () => {
     setHead(115);
     for (let number = 110; number <= 115; number++) {
       const hash = `0x${number.toString(16).padStart(64, 'f')}`;
@@ -120,7 +120,7 @@ nodes:
     expect(stalled.error?.message).toMatch(/bank-3 has \w+ for block 110: it is on another branch/);
   });
 
-  test('names a validator that is stopped, and does without it where the config says so', async () => {
+  test('a stopped validator is reported, and skipped if the config allows it', async () => {
     await nodes[3]?.[Symbol.asyncDispose]();
     const stalled = await backup();
     expect(stalled).toMatchObject({ exit: 4, error: { name: 'ConsensusStalled' } });

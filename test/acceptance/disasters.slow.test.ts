@@ -34,7 +34,7 @@ const describeHere = existsSync(PROGRAM)
   ? describeWithPostgres
   : (name: string, tests: () => void) => describe.skip(`${name} (dist is not built)`, tests);
 
-describeHere('a synchronizer comes back by plan, and works on, after', () => {
+describeHere('a synchronizer is restored from a plan and keeps working after', () => {
   let network: ToySynchronizer;
   let folder = '';
   const env: Record<string, string | undefined> = { ...process.env };

@@ -189,7 +189,7 @@ describeWithPostgres('the program of the dump task', () => {
     if (password !== '') expect(everything).not.toContain(password);
   });
 
-  test('a second task of one attempt leaves the first alone', async () => {
+  test('a duplicate task for the same attempt does not disturb the first', async () => {
     const order = await claimed(orderAt('twice'));
     const first = start({ ...order, ...slow });
     await untilBeating(order, 1);
@@ -209,13 +209,13 @@ describeWithPostgres('the program of the dump task', () => {
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
   });
 
-  test('does not even begin where it never was', async () => {
+  test('does not start without holding the lease', async () => {
     const order = orderAt('nobody');
     expect(await start(order).ended).toMatchObject({ code: 5 });
     expect(await keysOf(order)).toEqual([]);
   });
 
-  test('ends cleanly when it is asked to, and says so', async () => {
+  test('stops cleanly on request, and says so', async () => {
     const order = await claimed(orderAt('asked', slow));
     const { program, ended } = start(order);
     await untilBeating(order, 2);
@@ -225,7 +225,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(await keysOf(order)).not.toContain('participant.dump.zst.sealed');
   });
 
-  test('killed, leaves nothing that could be taken for a dump', async () => {
+  test('a killed task leaves nothing that looks like a dump', async () => {
     const order = await claimed(orderAt('killed', slow));
     const { program, ended } = start(order);
     await untilBeating(order, 2);
@@ -245,7 +245,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(await resultOf(order)).toMatchObject({ status: 'failed', name, remedy: expect.stringMatching(/\w/) });
   });
 
-  test('refuses a secret that still leads to the primary from before a failover', async () => {
+  test('refuses a secret that still points to the primary from before a failover', async () => {
     const order = await claimed(orderAt('replaced', { node: 'moved-1' }));
     const replaces = [formatSourceWithoutCredentials({ url: network.participantUrl })];
     await appendRestoreEntry(vault, generateKeys().signer, {
@@ -265,7 +265,7 @@ describeWithPostgres('the program of the dump task', () => {
       if (/\/(restores|leases)\/moved-1\//.test(key)) s3.memory.objects.delete(key);
   });
 
-  test('refuses an environment that is no order', async () => {
+  test('refuses invalid environment variables', async () => {
     const { code, log } = await start({ ...orderAt('bad'), fence: 0 }).ended;
     expect({ code, log }).toMatchObject({ code: 2, log: expect.stringContaining('DumpOrderUnusable') });
   });

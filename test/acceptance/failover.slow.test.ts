@@ -148,7 +148,7 @@ nodes:
   );
 
   test(
-    'does not fail over while the old site can write, nor to a sequencer that lacks events',
+    'does not fail over while the old site is writable, or to a sequencer that lacks events',
     async () => {
       network.start();
       await network.oneEvent();

@@ -18,7 +18,7 @@ interface Finding {
   readonly remedy?: string;
 }
 
-describeWithPostgres('somebody’s first day, by nothing but what init writes and doctor says', () => {
+describeWithPostgres('a first day that follows only init and doctor', () => {
   let fixture: CliFixture;
   let home: string;
   let yaml: string;

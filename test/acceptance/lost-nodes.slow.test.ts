@@ -11,7 +11,7 @@ import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../sup
 
 const postgres = (role: ToyRole) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`;
 
-describeWithPostgres('a synchronizer at work loses databases, and comes back by plan', () => {
+describeWithPostgres('a running synchronizer loses databases, and is restored from a plan', () => {
   let network: ToySynchronizer;
   let folder = '';
   let env: Record<string, string | undefined>;
@@ -128,7 +128,7 @@ nodes:
     });
   });
 
-  test('a plan for one node that would fork the others says so, and is refused until they are older', async () => {
+  test('a plan for one node that would fork the others is refused until they are rolled back', async () => {
     for (const node of ['bank', 'sync']) await backup(node);
     await network.oneEvent();
     await network.stop();
@@ -166,7 +166,7 @@ nodes:
     });
   });
 
-  test('everything', async () => {
+  test('the whole network is restored after losing everything', async () => {
     await backup('bank');
     await backup('sync');
     await backup('bank');
@@ -178,7 +178,7 @@ nodes:
     });
   });
 
-  test('a plan is a folder of files, and text that a person can follow', async () => {
+  test('a plan is a folder of files with instructions for people', async () => {
     const planned = await runCli(['restore', 'plan', '--lost', 'sync/sequencer', '--out', 'plans'], {
       cwd: folder,
       env,
@@ -209,13 +209,13 @@ nodes:
     [['--lost', 'bank', '--set', '3'], 2, 'USAGE_ERROR'],
     [['--lost', 'bank', '--out', 'vault'], 2, 'USAGE_ERROR'],
     [['--lost', 'sync/sequencer', '--vault', 'empty', '--public-key', 'public-key.pem'], 5, 'REPAIR_NEEDED'],
-  ])('%j ends with %i, and nothing is written', async (args, exit, code) => {
+  ])('%j exits with %i, and writes nothing', async (args, exit, code) => {
     const before = await readdir(folder);
     expect(await cli('restore', 'plan', ...args)).toMatchObject({ exit, json: { code } });
     expect(await readdir(folder)).toEqual(before);
   });
 
-  test('while the check goes on, a restore that is only half done is not taken for a whole one', async () => {
+  test('the check does not mistake a half-finished restore for a complete one', async () => {
     await network.stop();
     await network.lose('sequencer');
     expect(await cli('restore', 'apply', 'plans/sync-4.json', '--fenced', '--identity', 'identity.txt')).toMatchObject({
@@ -229,7 +229,7 @@ nodes:
     expect(await network.forks()).not.toEqual([]);
   });
 
-  test('a component that survives must say where it is', async () => {
+  test('a surviving component needs an address in the config', async () => {
     await network.lose('participant');
     expect(await cli('restore', 'plan', '--lost', 'sync')).toMatchObject({
       exit: 3,

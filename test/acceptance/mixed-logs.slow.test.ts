@@ -82,7 +82,7 @@ const suite = (): void => {
   }
 
   test(
-    'goes back by the logs of RDS and of its own servers, and nothing is ahead',
+    'is restored from the logs of RDS and of self-hosted servers, with no node ahead',
     async () => {
       toy.start();
       await sleep(3 * APART * 1000 + 3000);

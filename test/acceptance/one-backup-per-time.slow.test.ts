@@ -150,7 +150,7 @@ describeWithPostgres('one scheduled time', () => {
     ['SIGTERM', 143],
     ['SIGINT', 130],
   ] as const)(
-    'ended by %s during a dump ends with %i, shows nothing, and need not be waited for',
+    'a run stopped by %s during a dump exits with %i, stores no backup, and releases its lease',
     async (signal, status) => {
       const slot = signal.toLowerCase();
       const run = await dumpingFor(slot);
@@ -175,7 +175,7 @@ describeWithPostgres('one scheduled time', () => {
     },
   );
 
-  test('ended twice over stops at once, and is still taken over without waiting', async () => {
+  test('a second signal stops the run at once, and the next run takes over without waiting', async () => {
     const run = await dumpingFor('impatient');
     const exit = once(run, 'exit');
     run.kill('SIGINT');

@@ -127,7 +127,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
   });
   afterAll(() => rmSync(join(folder, '..'), { recursive: true, force: true }));
 
-  test('compiles, also with the types of the package, and a misspelt property does not', () => {
+  test('compiles against the package’s types, and a misspelt property does not', () => {
     bin('typescript/bin/tsc', ['--skipLibCheck', 'false']);
     // As older releases of `cdk init` wrote it.
     bin('typescript/bin/tsc', ['--skipLibCheck', 'false', '--lib', 'es2020']);
@@ -163,7 +163,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(JSON.stringify(ofType('AWS::CloudWatch::Dashboard'))).toContain('Are all members served?');
   });
 
-  test('gets the warnings that our own app has', () => {
+  test('gets the same warnings as the built-in app', () => {
     const elsewhere = CONFIG.replace('{ rds: participant-1 }', '{ postgres: { url: postgres://db.example.com/p } }');
     writeFileSync(join(folder, 'elsewhere.yaml'), elsewhere);
     const synth = [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts'];
@@ -180,7 +180,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(result.split('\n').length).toBeLessThan(15);
   });
 
-  test('is tested by its Jest', () => {
+  test('passes its own Jest tests', () => {
     expect(() => bin('jest/bin/jest.js', ['--silent'])).not.toThrow();
   });
 

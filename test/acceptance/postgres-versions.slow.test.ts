@@ -68,7 +68,7 @@ nodes:
   // Where the system's own packages have the newest version there is nothing to miss.
   const testIfMissed = isOnlyInCache(newest) ? test : test.skip;
 
-  testIfMissed('are refused before the first capture, with what to install, where one has no tools', async () => {
+  testIfMissed('a version without client tools is refused before the first dump, with what to install', async () => {
     const expected = {
       name: expect.stringMatching(/^(NoPostgresTools|ToolOlderThanServer)$/),
       remedy: expect.stringContaining(`ledgerhold postgres install ${newest}`),
@@ -82,14 +82,14 @@ nodes:
     expect(doctor.stdout).toContain(`ledgerhold postgres install ${newest}`);
   });
 
-  test('are each dumped by their own tools', async () => {
+  test('each database is dumped by the tools of its own version', async () => {
     // Nothing compares two apps: the set is sealed, and not proven.
     expect((await run(['backup', '--node', 'node-1'])).exit).toBe(3);
     const shown = await run(['show', 'node-1/1']);
     for (const major of [15, newest]) expect(shown.stdout).toMatch(new RegExp(`pg_dump"?:"${major}\\.`));
   });
 
-  test('are drilled in servers of their own versions', async () => {
+  test('each restore test uses a server of the database’s own version', async () => {
     expect((await run(['backup', '--node', 'node-2'])).exit).toBe(0);
     const drill = await run(['drill', '--set', 'node-2/1']);
     expect([drill.exit, drill.json()['outcome']]).toEqual([0, 'passed']);
@@ -102,7 +102,7 @@ nodes:
     expect(drill.stdout).toContain(`ledgerhold postgres install ${newest}`);
   });
 
-  test('come back from what a released version took with newer tools than the server', async () => {
+  test('a backup that an earlier release made with newer tools than the server is restored', async () => {
     const key = ['--public-key', join(FIXTURE, 'public-key.pem')];
     const drill = await run(['drill', '--vault', join(FIXTURE, 'vault'), ...key]);
     expect([drill.exit, drill.json()['outcome']]).toEqual([0, 'passed']);

@@ -124,7 +124,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     return artifacts;
   };
 
-  test('captured after the chain’s end is fixed, Tessera’s database holds the payload of every block in the files', async () => {
+  test('a Tessera dump taken after the chain’s last block has the payload of every exported block', async () => {
     for (const slot of rounds) {
       const { named, missing } = await lost(slot, chainFirst);
       expect(named).toBeGreaterThan(20);
@@ -132,7 +132,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     }
   });
 
-  test('captured before it, each time the files have blocks whose payload is in no dump', async () => {
+  test('a Tessera dump taken before the chain’s last block always lacks some payloads', async () => {
     for (const slot of rounds) {
       const { missing } = await lost(slot, payloadsFirst);
       expect({ slot, some: missing > 0 }).toEqual({ slot, some: true });

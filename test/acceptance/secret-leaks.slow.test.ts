@@ -113,7 +113,7 @@ describeWithPostgres('secrets', () => {
     return outcome;
   }
 
-  test('are in nothing that is printed, in either form', async () => {
+  test('no secret is printed, as text or as JSON', async () => {
     const inJson = everything.flatMap(({ stdout, stderr }) => find(Buffer.from(stdout + stderr)));
     expect(inJson).toEqual([]);
     const options = { cwd: fixture.folder, env: { ...fixture.env, ...env } };
@@ -124,11 +124,11 @@ describeWithPostgres('secrets', () => {
     }
   });
 
-  test('are in no temporary file, on no command line, in no environment of a program that we start', () => {
+  test('no secret is in a temporary file, a command line or a child’s environment', () => {
     expect([...seen]).toEqual([]);
   });
 
-  test('are in no file of the vault, nor in any other that a run leaves', async () => {
+  test('no secret is in the vault or in any other file that a run leaves', async () => {
     // One vault of these tests lies in clear on purpose.
     const files = (await readAll(fixture.folder)).filter(({ name }) => !name.startsWith(join(fixture.folder, 'clear')));
     expect(files.filter(({ name }) => name.includes('/vault/')).length).toBeGreaterThan(20);
@@ -136,7 +136,7 @@ describeWithPostgres('secrets', () => {
     expect(files.filter(({ name }) => name.startsWith(scratch))).toEqual([]);
   });
 
-  test('are in the artifacts once these are decrypted, so that looking finds them', async () => {
+  test('the same search does find the secrets in decrypted files', async () => {
     const decrypt = createAgeDecryption(await readText(fixture, 'identity.txt'));
     const found = new Map<string, string[]>();
     for (const { name } of (await readAll(join(fixture.folder, 'vault'))).filter(({ name }) =>

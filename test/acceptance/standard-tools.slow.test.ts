@@ -13,7 +13,7 @@ const describeWithTools: typeof describeWithPostgres =
     ? describeWithPostgres
     : (name) => describe.skip(`${name} (${missing.join(', ')} not installed)`, () => test.todo('needs them'));
 
-describeWithTools('a stranger with standard tools and the format’s document', () => {
+describeWithTools('using only standard tools and the format specification', () => {
   let fixture: CliFixture;
   beforeAll(async () => {
     fixture = await startCliFixture();

@@ -79,7 +79,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 
-  test('an app that does not name its participant is compared with all, and `plan` says so', async () => {
+  test('an app that names no participant is compared with all of them, and `plan` says so', async () => {
     const planned = await cli('plan', '--config', 'unclear.yaml');
     expect(JSON.stringify(planned.json)).toContain('shop, ledger-view: compared with every participant');
     const refused = await cli('backup', '--config', 'unclear.yaml');
@@ -87,7 +87,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect((await readdir(join(folder, 'vault-of-unclear'))).includes('manifests')).toBe(false);
   });
 
-  test('two synchronizers in one node are compared each for itself', async () => {
+  test('two synchronizers in one node are compared separately', async () => {
     const { exit, json } = await cli('backup', '--config', 'two.yaml');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
   });

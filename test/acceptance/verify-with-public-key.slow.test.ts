@@ -23,7 +23,7 @@ const KINDS: readonly (readonly [kind: string, file: string])[] = [
   ['a receipt of an expired backup', '/first/1/receipts/identities\\.end\\.json$'],
 ];
 
-describeWithPostgres('a stranger with a vault and a public key', () => {
+describeWithPostgres('an outsider with only a vault and a public key', () => {
   let fixture: CliFixture;
   let sets: readonly { readonly slot: string; readonly manifest: string; readonly state: string }[];
   const key = ['--public-key', 'public-key.pem'];
@@ -94,7 +94,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     });
   });
 
-  test('finds by --expect-head that the tail was removed', async () => {
+  test('--expect-head detects that the newest backups were removed', async () => {
     const head = sets[2]?.manifest ?? '';
     expect(await verify('--expect-head', head, ...key)).toMatchObject({ status: 0 });
     // An older manifest is still there.
@@ -120,7 +120,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     [['verify'], 2, 'ConfigMissing'],
     [['back'], 2, 'UsageError'],
     [[], 2, 'UsageError'],
-  ])('%j ends with %i %s', async (args, status, name) => {
+  ])('%j exits with %i %s', async (args, status, name) => {
     const result = await fixture.run(args);
     expect(result).toMatchObject({ status, json: { ok: false, error: { name, remedy: expect.stringMatching(/\w/) } } });
   });
@@ -148,17 +148,22 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
   };
   const cut = async (file: string) => writeFile(file, (await readFile(file)).subarray(0, -1));
 
-  test.each(KINDS)('finds a flipped bit, a cut and a loss of %s, with exit 1', async (kind, pattern) => {
-    for (const [what, harm] of [
-      ['flip', flip],
-      ['cut', cut],
-      ['loss', rm],
-    ] as const) {
-      await damaged(pattern, harm);
-      const result = await runCli(['verify', '--all', '--vault', './damaged', ...key, '--json'], {
-        cwd: fixture.folder,
-      });
-      expect(`${kind}, ${what}: ${result.exit} ${String(result.json()['code'])}`).toBe(`${kind}, ${what}: 1 VIOLATED`);
-    }
-  });
+  test.each(KINDS)(
+    'finds a flipped bit in, a truncation of, and the loss of %s, with exit 1',
+    async (kind, pattern) => {
+      for (const [what, harm] of [
+        ['flip', flip],
+        ['cut', cut],
+        ['loss', rm],
+      ] as const) {
+        await damaged(pattern, harm);
+        const result = await runCli(['verify', '--all', '--vault', './damaged', ...key, '--json'], {
+          cwd: fixture.folder,
+        });
+        expect(`${kind}, ${what}: ${result.exit} ${String(result.json()['code'])}`).toBe(
+          `${kind}, ${what}: 1 VIOLATED`,
+        );
+      }
+    },
+  );
 });

@@ -10,7 +10,7 @@ const assume = () => createAssumedRoleProvider(new STSClient({ region: 'eu-centr
 const Expiration = new Date('2026-11-24T13:00:00Z');
 const GIVEN = { AccessKeyId: 'id', SecretAccessKey: 'key', SessionToken: 'token', Expiration };
 
-test('the role is assumed for an hour, and its credentials say when they end', async () => {
+test('the role is assumed for an hour, and its credentials carry their expiry', async () => {
   sts.on(AssumeRoleCommand).resolves({ Credentials: GIVEN });
   expect(await assume()).toEqual({
     accessKeyId: 'id',
@@ -21,14 +21,14 @@ test('the role is assumed for an hour, and its credentials say when they end', a
   expect(sts.call(0).args[0].input).toEqual({ RoleArn: ROLE, RoleSessionName: 'session', DurationSeconds: 3600 });
 });
 
-test('a refusal keeps its name and remedy through the call to RDS that needed the role', async () => {
+test('a denied role keeps its error name and remedy through the RDS call', async () => {
   sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name: 'AccessDenied' }));
   const refused = { name: 'SecondAccountRefused', message: expect.stringContaining(ROLE) };
   await expect(assume()).rejects.toMatchObject(refused);
   await expect(callRds('a snapshot', assume)).rejects.toMatchObject(refused);
 });
 
-test('no answer, and half an answer, are to be asked for again', async () => {
+test('a missing or incomplete response is a retryable error', async () => {
   sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('busy'), { name: 'ThrottlingException' }));
   await expect(assume()).rejects.toMatchObject({ name: 'RdsUnavailable' });
   sts.on(AssumeRoleCommand).resolves({ Credentials: { ...GIVEN, SessionToken: '' } });

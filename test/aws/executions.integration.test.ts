@@ -42,7 +42,7 @@ test('a lease holder is recognized as an execution by its ARN', () => {
 });
 
 describe('executions', () => {
-  test('are started once, though the answer is lost', async () => {
+  test('an execution starts only once, even if the response is lost', async () => {
     await using fake = await opened();
     fake.plan('StartExecution', 'drop after');
     const id = await fake.ours.start('n-1', { run: 1 });
@@ -51,7 +51,7 @@ describe('executions', () => {
     expect(await fake.ours.describe(id)).toMatchObject({ id, status: 'running', input: { run: 1 } });
   });
 
-  test('have names that are taken once they have ended', async () => {
+  test('the name of a finished execution cannot be reused', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('n-1', { run: 1 });
     expect(await fake.ours.start('n-1', { run: 1 })).toBe(id);
@@ -59,7 +59,7 @@ describe('executions', () => {
     expect(await captureRejection(fake.ours.start('n-1', { run: 1 }))).toMatchObject({ name: 'ExecutionNameTaken' });
   });
 
-  test('are described as they ended, and one that is not there is absent', async () => {
+  test('an execution is described by how it ended, and a missing one as absent', async () => {
     await using fake = await opened();
     const good = await fake.ours.start('a', {});
     const bad = await fake.ours.start('b', {});
@@ -76,7 +76,7 @@ describe('executions', () => {
     expect(await fake.ours.describe(`${String(good)}x`)).toBeUndefined();
   });
 
-  test('of a status that nobody knows are in doubt, not running', async () => {
+  test('an unknown status is not treated as running', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     byName(fake, id).end('SOMETHING_NEW');
@@ -86,7 +86,7 @@ describe('executions', () => {
     });
   });
 
-  test('that run are listed, page after page, and no others', async () => {
+  test('only running executions are listed, across all pages', async () => {
     await using fake = await opened();
     const ids: string[] = [];
     for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) ids.push(await fake.ours.start(name, {}));
@@ -118,7 +118,7 @@ describe('executions', () => {
     ['ExpiredTokenException', 400, 'StepFunctionsRefused', 'usage'],
     ['ThrottlingException', 400, 'StepFunctionsUnavailable', 'external'],
     ['InternalFailure', 500, 'StepFunctionsUnavailable', 'external'],
-  ])('%s is a named error with what to do', async (type, status, name, kind) => {
+  ])('%s is a named error with a remedy', async (type, status, name, kind) => {
     await using fake = await opened();
     fake.plan('StartExecution', { status, type }, 5);
     const error = await captureRejection(fake.ours.start('a', {}));
@@ -126,7 +126,7 @@ describe('executions', () => {
     expect(dumpError(error)).not.toContain('secret');
   });
 
-  test('that are throttled for a moment are asked again', async () => {
+  test('throttled calls are retried', async () => {
     await using fake = await opened();
     fake.plan('DescribeExecution', { status: 400, type: 'ThrottlingException' }, 2);
     expect(await fake.ours.describe(await fake.ours.start('a', {}))).toMatchObject({ status: 'running' });
@@ -167,7 +167,7 @@ describe('a redrive', () => {
     expect(fixture.vault.objects).toEqual(before);
   });
 
-  test('of one that did not fail is refused', async () => {
+  test('an execution that did not fail cannot be redriven', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     expect(await captureRejection(fake.ours.redrive(id))).toMatchObject({

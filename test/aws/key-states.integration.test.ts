@@ -21,7 +21,7 @@ test.each<[KeyState, string | undefined]>([
 describe('a key that only old backups use', () => {
   const refused = (name: string) => Object.assign(new Error('refused'), { name });
 
-  test('is looked at in its own Region', async () => {
+  test('a key is checked in its own Region', async () => {
     const kms = mockClient(KMSClient);
     kms.on(DescribeKeyCommand).resolves({ KeyMetadata: { KeyId: '1', KeyState: 'Disabled' } });
     const look = createKeyInspector({ region: 'us-east-1' });

@@ -90,7 +90,7 @@ describe('a deployment with recipients', () => {
   const sealFor = (client: KMSClient, recipients: string[]) =>
     collect(createDeployedEncryption(client, ARN, recipients).filter(CONTEXT)(splitIntoChunks(plain, 50_000)));
 
-  test('writes files that each recipient opens without KMS, and that KMS opens without an identity', async () => {
+  test('files can be decrypted by each age recipient without KMS, and by KMS without an age key', async () => {
     const { client, mock } = fakeKms();
     const keys = [await generateAgeIdentity(), await generateAgeIdentity()];
     const file = await sealFor(
@@ -103,7 +103,7 @@ describe('a deployment with recipients', () => {
     expect(mock.commandCalls(DecryptCommand)[0]?.args[0].input.EncryptionContext).toEqual(CONTEXT);
   });
 
-  test('a file from before the recipients opens with KMS, and an identity does not call it damaged', async () => {
+  test('an older KMS-only file decrypts with KMS, and an age key does not report it as damaged', async () => {
     const { client } = fakeKms();
     const file = await sealFor(client, []);
     expect((await open(createDeployedDecryption(createKmsUnwrapper(client)), file)).equals(plain)).toBe(true);
@@ -113,7 +113,7 @@ describe('a deployment with recipients', () => {
     });
   });
 
-  test('KMS does not call a self-hosted age file damaged, and its own refusal is passed on', async () => {
+  test('KMS does not report an age-only file as damaged, and passes on its own denial', async () => {
     const { client, mock } = fakeKms();
     const { recipient } = await generateAgeIdentity();
     const decrypt = createDeployedDecryption(createKmsUnwrapper(client));
@@ -126,17 +126,20 @@ describe('a deployment with recipients', () => {
 });
 
 describe('createKmsEncryption', () => {
-  test.each([0, 1, 65_535, 65_536, 65_537, 300_000])('gives back %i bytes, and forgets the data keys', async (size) => {
-    const { client, given } = fakeKms();
-    const sealed = await seal(client, createSampleBytes(size));
-    const opened = await collect(
-      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(splitIntoChunks(sealed, 777)),
-    );
-    expect(opened.equals(createSampleBytes(size))).toBe(true);
-    expect(given.map((key) => key.every((byte) => byte === 0))).toEqual([true, true]);
-  });
+  test.each([0, 1, 65_535, 65_536, 65_537, 300_000])(
+    'round-trips %i bytes, and discards the data keys',
+    async (size) => {
+      const { client, given } = fakeKms();
+      const sealed = await seal(client, createSampleBytes(size));
+      const opened = await collect(
+        createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(splitIntoChunks(sealed, 777)),
+      );
+      expect(opened.equals(createSampleBytes(size))).toBe(true);
+      expect(given.map((key) => key.every((byte) => byte === 0))).toEqual([true, true]);
+    },
+  );
 
-  test('is written as its document says', async () => {
+  test('writes the documented format', async () => {
     const { client, mock } = fakeKms();
     const key = randomBytes(32);
     mock
@@ -158,7 +161,7 @@ describe('createKmsEncryption', () => {
     expect(byAlias.kmsKey?.()).toBe(ARN);
   });
 
-  test('asks KMS with the context, and makes a data key for each file', async () => {
+  test('sends the encryption context to KMS, and makes a data key for each file', async () => {
     const { client, mock } = fakeKms();
     const one = await seal(client, createSampleBytes(9));
     const two = await seal(client, createSampleBytes(9));
@@ -250,7 +253,7 @@ describe('createKmsSigner', () => {
     return { client, mock };
   }
 
-  test('sends the digest, and gives a signature over the bytes', async () => {
+  test('sends the digest, and returns a signature over the bytes', async () => {
     const signer = createKmsSigner(kmsWith('ECC_NIST_P256').client, 'alias/signing');
     expect(await signer.publicKeyPem()).toBe(pem);
     expect(await signer.fingerprint()).toBe(computeKeyFingerprint(pem));
@@ -268,7 +271,7 @@ describe('createKmsSigner', () => {
     expect(mock.commandCalls(GetPublicKeyCommand)).toHaveLength(2);
   });
 
-  test('a key of another curve is refused by name', async () => {
+  test('a key on another curve is refused with a named error', async () => {
     const signer = createKmsSigner(kmsWith('ECC_SECG_P256K1').client, 'alias/signing');
     await expect(signer.publicKeyPem()).rejects.toMatchObject({ name: 'KmsKeyUnusable' });
   });

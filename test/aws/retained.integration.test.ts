@@ -48,7 +48,7 @@ function clientsWith(others: Answers) {
 const found = (others: Answers = {}) =>
   findRetainedResources(clientsWith(others), { network: 'acme', signing: keyNumber(3), backups: keyNumber(2) });
 
-test('finds what belongs to a vault', async () => {
+test('finds the retained resources of a vault', async () => {
   expect(await found()).toEqual({
     bucket: 'acme-vault',
     accessLogs: 'acme-logs',
@@ -80,7 +80,7 @@ describe('in a deployed network', () => {
     DescribeKeyCommand: () => ({ KeyMetadata: { KeyState: 'Enabled', Arn } }),
   });
 
-  test('only the secrets of nodes are left', async () => {
+  test('only the nodes’ secrets count as leftovers', async () => {
     const clients = clientsWith(deployed(keyNumber(4)));
     expect([await isVaultStackDeployed(clients, 'acme'), await isVaultStackDeployed(clientsWith({}), 'acme')]).toEqual([
       true,
@@ -89,7 +89,7 @@ describe('in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('of the first release, whose keys have no aliases, the vault is not left either', async () => {
+  test('a vault of the first release, whose keys have no aliases, is not a leftover', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
@@ -97,7 +97,7 @@ describe('in a deployed network', () => {
     expect(await isVaultStackDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
   });
 
-  test('the key of the secrets is left, if no stack has one', async () => {
+  test('the secrets’ key is a leftover if no stack has one', async () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 

@@ -47,8 +47,8 @@ async function readLate(stream: NodeJS.ReadableStream): Promise<string> {
   return text(stream);
 }
 
-describe('what the program says', () => {
-  test('a slow reader gets all of a result', async () => {
+describe('the program’s output', () => {
+  test('a slow reader gets the whole result', async () => {
     const { child, ended } = start(['plan', '--json']);
     const [printed, code] = await Promise.all([readLate(child.stdout), ended]);
     expect(printed.length).toBeGreaterThan(200_000);
@@ -56,7 +56,7 @@ describe('what the program says', () => {
     expect(code).toBe(0);
   });
 
-  test('a slow reader gets all of a failure, on both streams', async () => {
+  test('a slow reader gets the whole error, on both streams', async () => {
     const { child, ended } = start(['plan', '--json', '--config', WRONG]);
     const [printed, errorOutput, code] = await Promise.all([readLate(child.stdout), readLate(child.stderr), ended]);
     expect((JSON.parse(printed) as { error: { problems: unknown[] } }).error.problems).toHaveLength(NODES);
@@ -73,7 +73,7 @@ describe('what the program says', () => {
     expect(code).toBe(2);
   });
 
-  test('a file gets all of it', async () => {
+  test('a file gets the whole output', async () => {
     expect(await start(['plan', '--json'], { after: '> whole' }).ended).toBe(0);
     const { nodes } = JSON.parse(await readFile(join(cwd, 'whole'), 'utf8')) as { nodes: unknown[] };
     expect(nodes).toHaveLength(NODES);
@@ -82,7 +82,7 @@ describe('what the program says', () => {
   test.each([
     ['is full from the start', { after: '> /dev/full' }],
     ['takes the half of it', { before: "trap '' XFSZ; ulimit -f 8;", after: '> half' }],
-  ])('a disk that %s makes a good end a failure', async (_what, shell) => {
+  ])('a disk that %s turns success into failure', async (_what, shell) => {
     const { child, ended } = start(['plan', '--json'], shell);
     expect(await text(child.stderr)).toMatch(/not all of the output could be written/);
     expect(await ended).toBe(4);

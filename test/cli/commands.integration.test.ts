@@ -108,7 +108,7 @@ describe('the commands that read a vault', () => {
     expect(await readFile(join(cwd, 'vault/format.json'))).toEqual(before);
   });
 
-  test('each has a form for people that ends every line with a word', async () => {
+  test('each command’s text output has no trailing spaces', async () => {
     for (const args of [['sets'], ['show', 'latest'], ['status'], ['plan']]) {
       const { exit, stdout, stderr } = await runCli(args, { cwd, env: { URL: 'postgres://u@h/d' }, now: () => now });
       expect({ args, exit, stderr }).toEqual({ args, exit: 0, stderr: '' });

@@ -19,20 +19,20 @@ describe('exit codes', () => {
     ['unknown', 3],
     ['external', 4],
     ['refused', 5],
-  ] as const)('an error of kind %s ends with %i', (kind, code) => {
+  ] as const)('an error of kind %s exits with %i', (kind, code) => {
     expect(getExitCode(new Kinded(kind))).toBe(code);
   });
 
-  test.each([new TypeError('x is undefined'), 'a string', undefined])('what nobody foresaw ends with 70', (error) => {
+  test.each([new TypeError('x is undefined'), 'a string', undefined])('an unexpected error exits with 70', (error) => {
     expect(getExitCode(error)).toBe(70);
   });
 
-  test('a signal ends with 128 and its number', () => {
+  test('a signal exits with 128 plus its number', () => {
     expect(getExitCode(new Interrupted('SIGINT'))).toBe(130);
     expect(getExitCode(new Interrupted('SIGTERM'))).toBe(143);
   });
 
-  test('of several, a violation outranks doubt, doubt a failure elsewhere, and that success', () => {
+  test('among several results, a violation outranks unknown, then an external failure, then success', () => {
     expect(pickWorstExitCode([0, 4, 3, 1])).toBe(1);
     expect(pickWorstExitCode([0, 4, 3])).toBe(3);
     expect(pickWorstExitCode([0, 4])).toBe(4);

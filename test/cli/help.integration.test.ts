@@ -86,7 +86,7 @@ describe('the config', () => {
     expect(stderr).toContain(`/no-such-folder/${file}`);
   });
 
-  test('is named in a printed command if the variable names another', () => {
+  test('a printed command names the config if the environment variable names another', () => {
     const format = (env: object) =>
       createBaseContext({ flags: { config: 'ledgerhold.yaml' }, env } as CliContext).formatCommand(['backup']);
     expect(format({})).toBe('ledgerhold backup');

@@ -94,7 +94,7 @@ describe('init', () => {
     expect(await readFile(join(cwd, 'new.yaml'), 'utf8')).toBe(written);
   });
 
-  test('knows a chain, and doctor misses nothing in that config but the nodes', async () => {
+  test('init supports a chain, and doctor then reports only the unreachable nodes', async () => {
     expect(await runCli(['init', '--protocol', 'ethereum', '--config', 'chain.yaml'], { cwd })).toMatchObject({
       exit: 0,
     });

@@ -32,7 +32,7 @@ describe('the address of a vault', () => {
 });
 
 test.each(['nas', 'nas/vault'])(
-  'a vault in %s that vanishes under a command is not made anew, and resumes',
+  'a vault in %s that vanishes during a command is not recreated, and works when it is back',
   async (path) => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const toPath = (each: string) => resolve(folder, each);
@@ -78,7 +78,7 @@ describeWithMount('a vault on a disk of its own', () => {
     }
   });
 
-  test('begins anew where the same disk is empty', async () => {
+  test('a new vault is created if the same disk is empty', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
     try {

@@ -85,7 +85,7 @@ describe('copies in the second vault', () => {
   const other = { account: '222222222222', region: 'eu-west-1' };
   const keep = { keepLast: 12, daily: 14, weekly: 4 };
 
-  test('are bounded by their own retention, and held against their own quota', () => {
+  test('are limited by their own retention, and counted against their own quota', () => {
     expect(computeCopyBudgets(withSecond(other, keep))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
     expect(findAwsProblems(withSecond(other, { keepLast: 60 }))).toMatchObject([
       { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
@@ -121,7 +121,7 @@ describe('subnets in another order', () => {
     return { stacks, problems: summarize(config, { isDeploying: true }) };
   };
 
-  test('move no node, and `cdk` warns those who have deployed them apart', () => {
+  test('reordered subnets move no node, and `cdk` warns if they were deployed separately', () => {
     expect(group(vpc)).toEqual({ stacks: [['a', 'b']], problems: [] });
     expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
   });

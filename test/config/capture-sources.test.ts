@@ -21,7 +21,7 @@ const sourcesOf = (identities: string, more = '') =>
   getCaptureSources(parseConfig('ledgerhold.yaml', config(identities, more)))['validator-1'];
 const auth = `tokenUrl: https://auth.example.com/token, clientId: backup`;
 
-test('a Lambda takes identities over HTTPS with a secret that is in Secrets Manager, and databases not at all', () => {
+test('a Lambda can fetch identities over HTTPS with a secret from Secrets Manager, but cannot dump databases', () => {
   const sources = sourcesOf(
     `{ url: 'https://v.example.com/api', auth: { ${auth}, clientSecret: { secretsManager: '${ARN}' } } }`,
   );
@@ -44,7 +44,7 @@ test.each([
     'with a secret of this machine',
     `{ url: 'https://v.example.com', auth: { ${auth}, clientSecret: { env: SECRET } } }`,
   ],
-])('identities %s are elsewhere', (_, identities) => {
+])('identities %s cannot be fetched by a Lambda', (_, identities) => {
   expect(sourcesOf(identities)?.['identities']).toMatchObject({ elsewhere: { kind: 'identities' } });
 });
 

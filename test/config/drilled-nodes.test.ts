@@ -37,7 +37,7 @@ test('AWS runs restore tests for nodes with databases in RDS', () => {
   expect(drilled({})).toEqual([['in-rds', true]]);
 });
 
-test('with `open` it also opens the dumps that its own tasks make', () => {
+test('with `open`, a restore test also decrypts the dumps made by its tasks', () => {
   expect(drilled({ open: true })).toEqual([
     ['in-rds', true],
     ['in-tasks', false],

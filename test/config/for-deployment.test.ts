@@ -18,7 +18,7 @@ test('a deployment needs no vault, signing and encryption; the command line name
   expect(problems().toSorted()).toEqual(['encryption is missing', 'signing is missing', 'vault is missing']);
 });
 
-test('what is written there is checked all the same', () => {
+test('settings that a deployment does not need are still validated', () => {
   const text = `network: acme\nencryption: nine\n${NODE}\n`;
   expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(/ledgerhold.yaml:2:13 encryption: /);
 });
@@ -29,7 +29,7 @@ test.each(['', 'a text', '[1, 2]'])('a file with "%s" is no config', (text) => {
   );
 });
 
-test('a member that registers its bucket itself needs none here, and half of one is refused', () => {
+test('a self-registering member needs no bucket in the config, and a partial one is refused', () => {
   const member = (more: string) =>
     `network: acme\n${NODE}\nmembers: [{ id: bank-a, account: '222222222222'${more} }]\n`;
   expect(parseConfigForCdkDeploy('ledgerhold.yaml', member('')).members).toHaveLength(1);
@@ -38,7 +38,7 @@ test('a member that registers its bucket itself needs none here, and half of one
   );
 });
 
-test('a period that EventBridge cannot keep is refused at its place, and `serve` can keep it', () => {
+test('a period that EventBridge cannot schedule is refused with its position, but works for `serve`', () => {
   const text = `network: acme
 vault: { folder: vault }
 signing: { keyFile: key.pem }

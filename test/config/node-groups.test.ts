@@ -28,7 +28,7 @@ const named = (nodes: readonly object[]) =>
   groupNodesIntoStacks(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
 
 describe('groups of nodes', () => {
-  test('are one for a small network', () => {
+  test('a small network has one group', () => {
     expect(named([node('a'), node('b')])).toEqual([['a', 'b']]);
   });
 
@@ -42,7 +42,7 @@ describe('groups of nodes', () => {
     ]);
   });
 
-  test('fit a Lambda and a stack, and stay as they are when a node comes at the end', () => {
+  test('fit the limits of a Lambda and a stack, and do not change when a node is appended', () => {
     const nodes = Array.from({ length: 1000 }, (_, n) =>
       node(`node-${n}`, n % 7 === 0 ? vpc('1') : undefined, (n % 30) + 1),
     );

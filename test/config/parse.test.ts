@@ -30,7 +30,7 @@ describe('parseConfig', () => {
     expect(parseConfig('ledgerhold.yaml', example(name)).nodes).toHaveLength(1);
   });
 
-  test('reads durations as seconds, rates as bytes, and fills in what is usual', () => {
+  test('reads durations as seconds and rates as bytes, and fills in defaults', () => {
     const text = changed(splice, 'every: 4 hours', 'every: 90 minutes\n    rateLimit: 20 MiB/s');
     const { nodes, timeZone } = parseConfig('ledgerhold.yaml', text);
     expect(nodes[0]).toMatchObject({ every: 5400, rateLimit: 20 * 2 ** 20, maxSpread: 21_600, enabled: true });
@@ -111,11 +111,11 @@ describe('a config that is not valid', () => {
       );
     });
 
-    test('needs both, and says so of both at once', () => {
+    test('needs both settings, and reports both at once', () => {
       expect(problemsOf(withSecond('{ bucket: second }'))).toHaveLength(2);
     });
 
-    test('is taken with both; and without, at another service or where nothing is deployed', () => {
+    test('is accepted with both settings, and without them on another service or with no deployment', () => {
       for (const text of [
         withSecond("{ bucket: second, region: eu-west-1, account: '222222222222' }"),
         withSecond('{ bucket: second, endpoint: https://s3.example.com }'),
@@ -141,10 +141,13 @@ describe('a config that is not valid', () => {
     expect(problem).toMatchObject({ column: 12, value: '"soon"' });
   });
 
-  test.each(['30 seconds', '60 days'])('refuses captures that may start %s apart, as a run would', (maxSpread) => {
-    const [problem] = problemsOf(changed(splice, 'every: 4 hours', `maxSpread: ${maxSpread}`));
-    expect(problem).toMatchObject({ path: 'nodes[0].maxSpread', message: 'write a time from 1 minute to 2 days' });
-  });
+  test.each(['30 seconds', '60 days'])(
+    'refuses a limit that lets dumps start %s apart, as a run would',
+    (maxSpread) => {
+      const [problem] = problemsOf(changed(splice, 'every: 4 hours', `maxSpread: ${maxSpread}`));
+      expect(problem).toMatchObject({ path: 'nodes[0].maxSpread', message: 'write a time from 1 minute to 2 days' });
+    },
+  );
 
   test('says which required part is missing', () => {
     const text = splice.replace(/ {6}participant:\n(?: {8}.*\n)+/, '');

@@ -25,14 +25,14 @@ ${second}`,
   );
 
 describe('the payloads beside a chain', () => {
-  test('are a node of their own name, which runs when the chain does', () => {
+  test('private payloads are a separate node, which runs when the chain does', () => {
     const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();
     expect(payloads && getIntervalSeconds(payloads)).toBe(12 * 3600);
   });
 
-  test('are meant together with the chain, and can be named alone', () => {
+  test('naming the chain includes its payloads, which can also be named alone', () => {
     expect(selectNamedOrEnabledNodes(config(), undefined).map(({ name }) => name)).toEqual([
       'consortium',
       'consortium-tessera',

@@ -9,7 +9,7 @@ const sources = (over: Partial<SecretSources> = {}): SecretSources => ({
 });
 
 describe('readSecret', () => {
-  test('reads each kind where it says, without the newline that editors add', async () => {
+  test('reads each kind of secret from its source, without a trailing newline', async () => {
     expect(await readSecret({ env: 'SET' }, sources())).toBe('from the environment');
     expect(await readSecret({ env: 'SET' }, sources({ env: { SET: 'a\r\n' } }))).toBe('a');
     expect(await readSecret({ env: 'SET' }, sources({ env: { SET: 'a\r' } }))).toBe('a');
@@ -27,7 +27,7 @@ describe('readSecret', () => {
 });
 
 describe('withoutSecrets', () => {
-  test('leaves out what the config names, wherever it stands, and nothing else', () => {
+  test('removes the configured secrets wherever they appear, and nothing else', () => {
     const config = {
       nodes: [{ auth: { clientSecret: { env: 'SECRET' } }, url: { env: 'URL' } }],
       other: { file: 'PATH' },

@@ -92,7 +92,7 @@ describe('a node whose writers are stopped', () => {
   const quiesce = 'quiesce: { stop: stop-all, start: start-all }, ';
   const db = 'rds: db, positions: { url: "postgres://reader@db/name" }';
 
-  test('may have on one instance what another instance must come between', () => {
+  test('may keep databases on one instance even if another instance comes between them in the order', () => {
     const shared = `participant: { ${db} }, mediator: { ${db} }, sequencer: { ${db} }`;
     expect(problemsOf(shared)).toEqual([]);
     const components = shared.replace('mediator: { rds: db', 'mediator: { rds: other');

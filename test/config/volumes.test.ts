@@ -18,7 +18,7 @@ ${more}
 `,
   );
 
-test('a volume is captured only if the config says how its writers are stopped', () => {
+test('a volume is snapshotted only if the config says how its writers are stopped', () => {
   const node = parsed('canton', '    quiesce: { stop: ./stop.sh, start: ./start.sh }').nodes[0];
   expect(node).toMatchObject({ components: { participant: { postgres: { volume: { readyWithin: 3600 } } } } });
   let error: unknown;

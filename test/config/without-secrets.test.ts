@@ -54,7 +54,7 @@ test('receivers stay only if their address is a reference to a secret', () => {
   expect(omitted).toEqual(['notify.slack', 'notify.deadMansSwitch', 'notify.command']);
 });
 
-test('the id of a tenant in the address of a login stays', () => {
+test('a tenant id in a login URL is not masked', () => {
   const text = 'nodes: [{ auth: { tokenUrl: https://login.example.org/0b1c2d3e-0000-4000-8000-123456789abc/token } }]';
   expect(removeSecrets(text).omitted).toEqual([]);
 });

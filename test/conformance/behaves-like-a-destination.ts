@@ -65,7 +65,7 @@ export function behavesLikeADestination(
     if (!copies) testFailedPuts(the);
     if (readsBack) testReadBack(the);
     else testReadDenied(the);
-    test('a check can be made again, and finds nothing', async () => {
+    test('a check can be repeated, and finds no problem', async () => {
       expect(await the().destination.check()).toEqual([]);
       expect(await the().destination.check()).toEqual([]);
     });
@@ -78,13 +78,13 @@ async function put(the: DestinationUnderTest, key: string, bytes: Uint8Array, si
 }
 
 function testPuts(the: () => DestinationUnderTest): void {
-  test.each([0, 1, 60_000, 60_001, 6_000_001])('an object of %i bytes is put there whole', async (size) => {
+  test.each([0, 1, 60_000, 60_001, 6_000_001])('an object of %i bytes is stored completely', async (size) => {
     const bytes = generateNoise(size);
     expect((await put(the(), `put/${size}`, bytes)).outcome).toBe('written');
     expect((await the().held(`put/${size}`))?.equals(bytes)).toBe(true);
   });
 
-  test('an object that has its bytes with it is put there, and nobody is asked for them', async () => {
+  test('an object with inline bytes is stored without reading a source', async () => {
     const bytes = toBytes('a document');
     const item: Deliverable = { ...buildItem('put/document', bytes), kind: 'document', bytes };
     // A folder destination still requests the body, so the caller must supply it.
@@ -93,7 +93,7 @@ function testPuts(the: () => DestinationUnderTest): void {
     expect(await the().held('put/document')).toEqual(bytes);
   });
 
-  test('objects side by side do not mix', async () => {
+  test('concurrent objects do not mix', async () => {
     const bodies = Array.from({ length: 12 }, (_, n) => Buffer.concat([toBytes(`${n}`), generateNoise(70_000)]));
     await Promise.all(bodies.map((body, n) => put(the(), `side/${n}`, body)));
     for (const [n, body] of bodies.entries()) expect((await the().held(`side/${n}`))?.equals(body)).toBe(true);
@@ -101,7 +101,7 @@ function testPuts(the: () => DestinationUnderTest): void {
 }
 
 function testNoOverwrite(the: () => DestinationUnderTest): void {
-  test('a second put of an object says that it is there, and changes nothing', async () => {
+  test('a second put reports that the object exists, and changes nothing', async () => {
     await put(the(), 'twice', toBytes('once'));
     expect((await put(the(), 'twice', toBytes('once'))).outcome).not.toBe('written');
     expect(await the().held('twice')).toEqual(toBytes('once'));
@@ -117,7 +117,7 @@ function testNoOverwrite(the: () => DestinationUnderTest): void {
     expect(await the().held('planted')).toEqual(toBytes('theirs'));
   });
 
-  test('of ten puts of a key at once exactly one has written it', async () => {
+  test('exactly one of ten concurrent puts to a key writes it', async () => {
     const bytes = generateNoise(200_000);
     await the().provide('race', bytes);
     const ends = await Promise.all(
@@ -131,7 +131,7 @@ function testNoOverwrite(the: () => DestinationUnderTest): void {
 }
 
 function testAbortBeforePut(the: () => DestinationUnderTest): void {
-  test('a signal that has aborted before is heard first: no body is asked for', async () => {
+  test('an already aborted signal stops a put before its body is read', async () => {
     const signal = AbortSignal.abort(new Error('too late'));
     const bytes = toBytes('x');
     await the().provide('aborted/before', bytes);
@@ -147,7 +147,7 @@ function testAbortBeforePut(the: () => DestinationUnderTest): void {
 }
 
 function testFailedPuts(the: () => DestinationUnderTest): void {
-  test('a body that fails leaves nothing, and its reason; the key is free after', async () => {
+  test('a failing body stores nothing, rejects with its error, and leaves the key free', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const reason = Object.assign(new Error('the vault is away'), { code: 'ECONNRESET' });
       const bytes = generateNoise(3_000_001);
@@ -162,7 +162,7 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
     }
   });
 
-  test('a body that finds itself damaged at its very end leaves nothing', async () => {
+  test('a body that fails its checksum at the very end stores nothing', async () => {
     const bytes = generateNoise(300_000);
     const damaged = new HistoryDamaged('not what was sealed', 'Verify.');
     async function* streamThenReportDamage(): AsyncGenerator<Uint8Array> {
@@ -175,7 +175,7 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
     expect(await the().held('damaged')).toBeUndefined();
   });
 
-  test('a signal that aborts while the body is silent ends it with its reason, and leaves nothing', async () => {
+  test('an abort while the body is stalled rejects with its reason, and stores nothing', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const controller = new AbortController();
       const reason = Object.assign(new Error('interrupted'), { code: 'ECONNRESET' });
@@ -195,7 +195,7 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
 }
 
 function testReadBack(the: () => DestinationUnderTest): void {
-  test('what can be read back is what was put there; what is absent is undefined', async () => {
+  test('a read returns what was stored, or undefined for a missing object', async () => {
     const { destination } = the();
     await put(the(), 'read/back', toBytes('read me'));
     const read = await destination.read?.('read/back', never);
@@ -205,7 +205,7 @@ function testReadBack(the: () => DestinationUnderTest): void {
 }
 
 function testReadDenied(the: () => DestinationUnderTest): void {
-  test('what may not be read is undefined, like what is absent, and no fault', async () => {
+  test('an unreadable object is undefined like a missing one, and not an error', async () => {
     await put(the(), 'read/closed', toBytes('closed'));
     expect(await the().destination.read?.('read/closed', never)).toBeUndefined();
     expect(await the().destination.read?.('read/absent', never)).toBeUndefined();

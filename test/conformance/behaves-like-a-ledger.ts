@@ -8,12 +8,12 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const parseSampleNode = () => ledger.node?.parse(sample) as unknown as SetNode;
 
   describe(`${name} behaves like a ledger`, () => {
-    test('its protocol, and its nodes in the config, have its name', () => {
+    test('the protocol and the config’s nodes use the ledger’s name', () => {
       expect(protocol.name).toBe(name);
       expect(parseSampleNode().protocol).toBe(name);
     });
 
-    test('its own code captures components that are no databases, those that a node must have at least', () => {
+    test('the ledger has backup code for at least its required non-database components', () => {
       const roles = Object.entries(protocol.roles).filter(([, { kind }]) => kind !== 'database');
       const fetched = (ledger.fetched?.(parseSampleNode()) ?? []).map(({ component }) => component);
       expect(roles.map(([role]) => role)).toEqual(expect.arrayContaining(fetched));
@@ -37,7 +37,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       }
     });
 
-    test('its checks have names of their own', () => {
+    test('the ledger’s checks have unique names', () => {
       const ids = (ledger.checks ?? []).map(({ id }) => id);
       expect(new Set(ids).size).toBe(ids.length);
     });

@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('order, laws and identities name declared roles only', () => {
+    test('the order, invariants and identities use only declared roles', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -26,7 +26,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const role of named) expect(declared).toContain(role);
     });
 
-    test('its order can be followed, and captures the lower side of every law first', () => {
+    test('the order has no cycle, and backs up the lower side of every invariant first', () => {
       const plan = sortIntoWaves(
         declared.map((role) => ({ component: role, role })),
         protocol,
@@ -34,7 +34,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const { lower, upper } of protocol.laws) expect(plan.predecessors[upper.role]).toContain(lower.role);
     });
 
-    test('laws and questions have names of their own', () => {
+    test('invariants and queries have unique names', () => {
       const laws = protocol.laws.map(({ id }) => id);
       const questions = protocol.positions.queries.map(({ as, table }) => as ?? table);
       expect(new Set(laws).size).toBe(laws.length);
@@ -50,7 +50,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(loses.length * after.length).toBeGreaterThan(0);
     });
 
-    test('whatever a database answers, it is read without a throw and never as a number that it did not say', () => {
+    test('any database response is parsed without throwing, and never into a wrong number', () => {
       fc.assert(
         fc.property(fc.constantFrom(...declared), createFactsArbitrary(protocol), (role, facts) => {
           const reading = protocol.positions.read(role, facts);
@@ -69,7 +69,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     // A ledger may have no databases at all.
     if (sampled.length === 0) return;
 
-    test.each(sampled)('a good database of a %s is read with every counter that a law compares', (role, facts) => {
+    test.each(sampled)('a good %s database gives every counter that an invariant compares', (role, facts) => {
       const reading = protocol.positions.read(role, facts);
       expect(reading).toMatchObject({ status: 'known', role });
       const has = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];

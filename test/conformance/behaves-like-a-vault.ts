@@ -62,7 +62,7 @@ export function behavesLikeAVault(name: string, make: () => Promise<VaultUnderTe
 }
 
 function testWriteOnce(the: () => Vault): void {
-  test('a small body put under a free key is there, whole', async () => {
+  test('a small body is stored completely under a free key', async () => {
     expect(await the().putOnce('put/free', toBytes('one'))).toBe(true);
     expect(await the().get('put/free')).toEqual(Buffer.from('one'));
   });
@@ -74,7 +74,7 @@ function testWriteOnce(the: () => Vault): void {
     expect(await collectBytes(the().read('put/twice'))).toEqual(Buffer.from('one'));
   });
 
-  test('of 20 concurrent puts of a key exactly one wins, and its body stands', async () => {
+  test('exactly one of 20 concurrent puts to a key wins, and its body is stored', async () => {
     const bodies = Array.from({ length: 20 }, (_, index) => toBytes(`writer ${index}`));
     const won = await Promise.all(bodies.map((body) => the().putOnce('put/race', body)));
     expect(won.filter(Boolean)).toHaveLength(1);
@@ -89,7 +89,7 @@ function testWriteOnce(the: () => Vault): void {
     expect(await the().stat(key)).toMatchObject({ key, size });
   });
 
-  test('an empty body and empty chunks are bytes like any', async () => {
+  test('an empty body and empty chunks are stored like any others', async () => {
     expect(await the().putOnce('put/empty', new Uint8Array())).toBe(true);
     expect(await the().get('put/empty')).toHaveLength(0);
     await the().writeOnce(
@@ -115,7 +115,7 @@ function testWriteOnce(the: () => Vault): void {
     expect(await the().get(key)).toEqual(Buffer.from('first'));
   });
 
-  test('of concurrent streams to a key exactly one wins, and its bytes stand', async () => {
+  test('exactly one of several concurrent streams to a key wins, and its bytes are stored', async () => {
     const bodies = Array.from({ length: 4 }, (_, index) =>
       Buffer.concat([toBytes(`${index}`), generateNoise(6_000_000)]),
     );
@@ -133,7 +133,7 @@ async function* streamList(list: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 
 function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
   test.each([0, 100, 12_000_000])(
-    'a source that throws after %i bytes leaves nothing, and its reason',
+    'a source that throws after %i bytes stores nothing, and its error is passed on',
     async (size) => {
       const reason = new Error('the dump was cut');
       async function* streamThenFail(): AsyncGenerator<Uint8Array> {
@@ -147,7 +147,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
     },
   );
 
-  test.each([0, 100, 12_000_000])('an abort after %i bytes ends a write whose source is silent', async (size) => {
+  test.each([0, 100, 12_000_000])('an abort after %i bytes ends a write whose source is stalled', async (size) => {
     const controller = new AbortController();
     const reason = new Error('interrupted');
     async function* streamThenStall(): AsyncGenerator<Uint8Array> {
@@ -172,7 +172,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(asked).toBe(false);
   });
 
-  test('an unfinished write is seen by no reader, and a sweep from before it began leaves it alone', async () => {
+  test('readers do not see an unfinished write, and a cleanup of older writes leaves it alone', async () => {
     const before = new Date(Date.now() - 3_600_000);
     async function* streamWithChecks(): AsyncGenerator<Uint8Array> {
       yield generateNoise(12_000_000);
@@ -198,7 +198,7 @@ function testReads(the: () => Vault): void {
     }
   });
 
-  test('reading rejects when it begins, not when it is asked for', async () => {
+  test('a read rejects when iteration starts, not when it is created', async () => {
     const iterator = the().read('absent/later')[Symbol.asyncIterator]();
     await expect(iterator.next()).rejects.toBeInstanceOf(NoSuchKey);
   });
@@ -211,7 +211,7 @@ function testReads(the: () => Vault): void {
     [5, 100],
     [10, 10],
     [100, 200],
-  ])('bytes %i to %i of ten are those that exist, both ends included', async (start, end) => {
+  ])('reading bytes %i to %i of ten returns those that exist, both ends included', async (start, end) => {
     await the().putOnce('range/ten', toBytes('0123456789'));
     expect((await collectBytes(the().read('range/ten', { start, end }))).toString()).toBe(
       '0123456789'.slice(start, end + 1),
@@ -314,7 +314,7 @@ function testListing(the: () => Vault): void {
     expect(listed?.size).toBe(3);
   });
 
-  test('a listing beside writers has every object from before it, once, in order', async () => {
+  test('a listing during writes has every earlier object once, in order', async () => {
     const old = Array.from({ length: 30 }, (_, index) => `busy/${index + 10}/x`);
     for (const key of old) await the().putOnce(key, toBytes(key));
     const writing = old.map((key) => the().putOnce(`${key}y`, toBytes(key)));
@@ -341,7 +341,7 @@ function testKeyValidation(the: () => Vault): void {
     await expect(collectKeys(the().list(prefix))).rejects.toBeInstanceOf(InvalidKey);
   });
 
-  test('times, plus signs, spaces, percent signs and dots are letters like any', async () => {
+  test('keys may contain colons, plus signs, spaces, percent signs and dots', async () => {
     const keys = ['2026-11-21T08:00:00Z', 'a+b', 'a b', '100%25', '...', '.hidden', 'q?a=b&c#d\'"<>'];
     for (const name of keys) {
       await the().putOnce(`names/${name}`, toBytes(name));
@@ -353,7 +353,7 @@ function testKeyValidation(the: () => Vault): void {
 }
 
 function testRemoval(the: () => Vault, janitor: () => VaultJanitor): void {
-  test('the janitor removes an object, and says so once', async () => {
+  test('deleting an object reports success only the first time', async () => {
     await the().putOnce('remove/x', toBytes('x'));
     await the().putOnce('remove/xy', toBytes('y'));
     expect(await janitor().remove('remove/x')).toBe(true);
@@ -363,7 +363,7 @@ function testRemoval(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(await collectKeys(the().list('remove/'))).toEqual(['remove/xy']);
   });
 
-  test('the janitor keeps to the same keys', async () => {
+  test('deletion validates keys by the same rules', async () => {
     await expect(janitor().remove('../x')).rejects.toBeInstanceOf(InvalidKey);
   });
 }

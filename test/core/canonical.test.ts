@@ -6,7 +6,7 @@ describe('toCanonicalBytes', () => {
     expect(Buffer.from(toCanonicalBytes({ b: [1, 'é'], a: null })).toString()).toBe('{"a":null,"b":[1,"é"]}');
   });
 
-  test('refuses what JSON cannot say', () => {
+  test('refuses values that JSON cannot represent', () => {
     expect(() => toCanonicalBytes(undefined)).toThrow(TypeError);
   });
 });

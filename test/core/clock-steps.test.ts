@@ -65,7 +65,7 @@ describe('retention of backups made on these days', () => {
     return decideRetention(sets, policy, now, { inUse: new Map() }).flatMap(({ set, keep }) => (keep ? [set.day] : []));
   };
 
-  test('drops no day for a week after a step forward, and then goes on', () => {
+  test('deletes no daily backup for a week after the clock jumps forward, and then resumes', () => {
     expect(listKeptDays([-3, -2, -1, 0, 365], FUTURE)).toEqual([365, 0, -1, -2]);
     expect(listKeptDays([-2, -1, 0, 365, 370, 371, 372], inDays(372))).toEqual([372, 371, 370, 365, 0, -1, -2]);
     expect(listKeptDays([-2, -1, 0, 365, 371, 372, 373], inDays(373))).toEqual([373, 372, 371]);

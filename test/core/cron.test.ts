@@ -35,7 +35,7 @@ const periods = [
 ];
 
 describe('a cron', () => {
-  test.each(periods)('every %d s names the instants of the local schedule, and no others', (everySeconds) => {
+  test.each(periods)('the cron expression for every %d s matches the local schedule exactly', (everySeconds) => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 20_000 }), (days) => {
         const from = new Date(days * DAY * 1000);
@@ -53,7 +53,7 @@ describe('a cron', () => {
     ['25 hours', 25 * HOUR],
     ['2 days', 2 * DAY],
     ['2 weeks', 14 * DAY],
-  ])('cannot say %s, and refuses it by name', (_, everySeconds) => {
+  ])('%s cannot be expressed as cron, and is refused with a named error', (_, everySeconds) => {
     expect(() => toCron(everySeconds)).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 
@@ -86,7 +86,7 @@ describe('the newest start', () => {
     ['Europe/Zurich', '2026-10-24T22:00Z', ['24T22', '25T03', '25T07', '25T11', '25T15', '25T19', '25T23']],
     ['America/New_York', '2026-03-08T05:00Z', ['08T05', '08T08', '08T12', '08T16', '08T20', '09T00', '09T04']],
     ['America/New_York', '2026-11-01T04:00Z', ['01T04', '01T09', '01T13', '01T17', '01T21', '02T01', '02T05']],
-  ])('follows the clock on the wall when it changes: %s, %s', (zone, from, expected) => {
+  ])('follows wall-clock time across a clock change: %s, %s', (zone, from, expected) => {
     const to = new Date(Date.parse(from) + 25.5 * 3_600_000).toISOString();
     expect(starts(4 * HOUR, zone, from, to).map((at) => at.slice(8))).toEqual(expected.map((at) => `${at}:00`));
   });
@@ -94,18 +94,15 @@ describe('the newest start', () => {
   test.each([
     ['Europe/Zurich', '2026-03-28T23:00Z', '2026-10-24T22:00Z', '2026-10-25T00:00'],
     ['America/New_York', '2026-03-08T05:00Z', '2026-11-01T04:00Z', '2026-11-01T05:00'],
-  ])(
-    'leaves out an hour that %s leaves out, and has the first of one that it has twice',
-    (zone, spring, autumn, first) => {
-      const dayFrom = (from: string, hours: number) =>
-        starts(HOUR, zone, from, new Date(Date.parse(from) + hours * 3_600_000).toISOString());
-      expect(dayFrom(spring, 23)).toHaveLength(23);
-      const longer = dayFrom(autumn, 25);
-      expect(longer).toHaveLength(24);
-      const second = new Date(Date.parse(`${first}Z`) + 3_600_000).toISOString().slice(0, 16);
-      expect([longer.includes(first), longer.includes(second)]).toEqual([true, false]);
-    },
-  );
+  ])('skips an hour that %s skips, and uses the first of a repeated hour', (zone, spring, autumn, first) => {
+    const dayFrom = (from: string, hours: number) =>
+      starts(HOUR, zone, from, new Date(Date.parse(from) + hours * 3_600_000).toISOString());
+    expect(dayFrom(spring, 23)).toHaveLength(23);
+    const longer = dayFrom(autumn, 25);
+    expect(longer).toHaveLength(24);
+    const second = new Date(Date.parse(`${first}Z`) + 3_600_000).toISOString().slice(0, 16);
+    expect([longer.includes(first), longer.includes(second)]).toEqual([true, false]);
+  });
 
   test('is of the day before where the clocks leave midnight out, and of the week’s Monday', () => {
     // In Beirut, 27 March 2022 began at 01:00.
@@ -116,7 +113,7 @@ describe('the newest start', () => {
     expect(week.toISOString()).toBe('2026-11-22T23:00:00.000Z');
   });
 
-  test('law: is that of the local schedule on every day without a change, for all periods, zones and times', () => {
+  test('matches the local schedule on every day without a clock change, for all periods, zones and times', () => {
     const zone = fc.constantFrom('UTC', 'Europe/Zurich', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Kathmandu');
     const at = fc.integer({ min: Date.UTC(2012, 0), max: Date.UTC(2040, 0) });
     fc.assert(
@@ -131,7 +128,7 @@ describe('the newest start', () => {
     );
   });
 
-  test('of what no cron can say is refused by name', () => {
+  test('a period that cron cannot express is refused with a named error', () => {
     expect(() => findLastCronStart(90 * 60, 'UTC', new Date())).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 });

@@ -40,7 +40,7 @@ test('a backup that did not load, or is not verified, protects no older one', ()
   expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
 });
 
-test('the last backup for each earlier recipient stays until a key opens a later one', () => {
+test('the last backup for each earlier encryption key stays until a later one was decrypted', () => {
   const backups = [{}, {}, { recipients: 'a' }, { recipients: 'a' }, { recipients: 'b' }, { recipients: 'b' }];
   const tryKey = (recipients: string, opened: boolean): Result => ({ kind: 'key', seq: 3, recipients, opened });
   expect(listRefused(backups)).toEqual([2, 4, 6]);

@@ -56,8 +56,8 @@ const haveNamesOfTheirOwn = (...things: fc.Arbitrary<Called>[]) =>
 
 const pair = fc.tuple(network, node);
 
-describe('two things that are deployed never have one name', () => {
-  test('as stacks: of groups, of chains, of second vaults', () => {
+describe('deployed names never collide', () => {
+  test('stack names of groups, chains and second vaults are distinct', () => {
     haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getStackName(of, { group: n })),
       called('chain', pair, ([of, chain]) => getStackName(of, { chain })),
@@ -65,14 +65,14 @@ describe('two things that are deployed never have one name', () => {
     );
   });
 
-  test('as state machines: of groups and of chains', () => {
+  test('state machine names of groups and chains are distinct', () => {
     haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getBackupMachineName(of, n)),
       called('chain', pair, ([of, chain]) => getChainMachineName(of, chain)),
     );
   });
 
-  test('as alarms: of networks, groups, chains, nodes and components', () => {
+  test('alarm names of networks, groups, chains, nodes and components are distinct', () => {
     const alarm = fc.constantFrom('RUN_FAILED', 'PAGE');
     const suffix = fc.constantFrom([], ['1']);
     haveNamesOfTheirOwn(
@@ -94,13 +94,13 @@ describe('two things that are deployed never have one name', () => {
     );
   });
 
-  test('as keys, as dashboards and as secrets', () => {
+  test('names of keys, dashboards and secrets are distinct', () => {
     haveNamesOfTheirOwn(called('key', placed, (parts) => getSecondVaultKeyAlias(...parts)));
     haveNamesOfTheirOwn(called('dashboard', placed, (parts) => getDashboardName(...parts)));
     haveNamesOfTheirOwn(called('secret', pair, (parts) => getIdentitiesSecretName(...parts)));
   });
 
-  test('as snapshots of attempts and as copies of them', () => {
+  test('names of snapshots and their copies are distinct', () => {
     const slot = fc.constantFrom('2026-11-24T16:00:00Z', '1').map((text) => Slot.parse(text));
     const fence = fc.integer({ min: 1, max: 2 }).map((n) => Fence.parse(n));
     const digest = fc.constantFrom('a', 'b').map((text) => sha256(new TextEncoder().encode(text)));
@@ -112,7 +112,7 @@ describe('two things that are deployed never have one name', () => {
     );
   });
 
-  test('as snapshots of clusters, in 63 characters', () => {
+  test('cluster snapshot names are distinct within 63 characters', () => {
     const slot = fc.constantFrom('2026-11-24T16:00:00Z', '1').map((text) => Slot.parse(text));
     const long = (most: number) => fc.integer({ min: 1, max: most }).map((length) => 'n'.repeat(length));
     const attempt = fc.record({
@@ -141,7 +141,7 @@ describe('two things that are deployed never have one name', () => {
 describe('a grant over the snapshots', () => {
   const order = { component: ComponentName.parse('b'), slot: Slot.parse('s'), fence: Fence.parse(1) };
 
-  test('of a network or a node holds for no other one', () => {
+  test('a grant for one network’s or node’s snapshots covers no other’s', () => {
     fc.assert(
       fc.property(pair, pair, ([ofNetwork, ofNode], [otherNetwork, otherNode]) => {
         const theirs = buildSnapshotId({ network: otherNetwork, node: otherNode, ...order }, sha256);
@@ -153,7 +153,7 @@ describe('a grant over the snapshots', () => {
     );
   });
 
-  test('over the copies of a network holds for those of no other one', () => {
+  test('a grant for one network’s copies covers no other’s', () => {
     const digest = fc.constantFrom('2', 'second').map((text) => sha256(new TextEncoder().encode(text)));
     fc.assert(
       fc.property(network, network, digest, (one, other, reference) => {
@@ -165,7 +165,7 @@ describe('a grant over the snapshots', () => {
   });
 });
 
-test('the longest names of a config make names that each service takes', () => {
+test('the longest config names give names that each AWS service accepts', () => {
   const longNetwork = NetworkName.parse('n'.repeat(40));
   const longNode = NodeName.parse('o'.repeat(24));
   const longComponent = ComponentName.parse('c'.repeat(24));

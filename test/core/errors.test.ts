@@ -18,7 +18,7 @@ describe('an error that is defined', () => {
     expect(new Plain('a', 'b')).not.toHaveProperty('cause');
   });
 
-  test('makes its texts of what it takes', () => {
+  test('builds its message and remedy from its arguments', () => {
     const cause = new Error('below');
     const error = new OfDisk('/dev/sda', { cause });
     expect(error).toMatchObject({ message: 'the disk /dev/sda is full', remedy: 'Free some of /dev/sda.', cause });

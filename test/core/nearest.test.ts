@@ -12,7 +12,7 @@ test.each([
   expect(findNearestWord(word, ['identities', 'validator-app', 'participant'])).toBe(found);
 });
 
-test('without a near one all are listed', () => {
+test('all choices are listed if none is similar', () => {
   expect(formatSuggestion('besu', ['splice', 'canton'])).toBe('Use one of splice, canton.');
   expect(formatSuggestion('cantn', ['splice', 'canton'])).toBe('Did you mean "canton"?');
 });

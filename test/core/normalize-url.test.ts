@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { normalizeServerUrl } from '../../src/core/normalize-url.ts';
 
-test('an address leads to one server in all of its spellings, and to another where anything else differs', () => {
+test('all spellings of a URL normalize to the same value, and different URLs do not', () => {
   const same = [
     'http://0.0.0.0',
     'http://[::ffff:127.0.0.1]/',

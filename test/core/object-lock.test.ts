@@ -32,7 +32,7 @@ describe('an object is locked by its class', () => {
     expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.artifactDays);
   });
 
-  test('and what coordinates is not', () => {
+  test('coordination objects are not locked', () => {
     expect(getLockDays(getLeaseKey(run.node, run.slot, 1), DEFAULT_LOCK)).toBeUndefined();
     const heartbeat = `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/participant/00000001.json`;
     expect(getLockDays(heartbeat, DEFAULT_LOCK)).toBeUndefined();

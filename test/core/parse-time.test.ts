@@ -33,11 +33,11 @@ describe('a time that somebody typed', () => {
     '2026-11-21T24:30',
     '2026-11-21T08:60',
     '0001-01-01x',
-  ])('"%s" is none', (text) => {
+  ])('"%s" is not a valid time', (text) => {
     expect(parseUserTime(text, 'UTC')).toEqual({ wrong: expect.stringContaining(text) });
   });
 
-  test('one that the clocks leave out, or show twice, is none without its zone', () => {
+  test('a time skipped or repeated by a clock change needs its zone', () => {
     expect(parseUserTime('2026-03-29T02:30', 'Europe/Zurich')).toMatchObject({
       wrong: expect.stringContaining('skip'),
     });

@@ -14,14 +14,14 @@ function instants(every: number, zone: string, from: string, to: string): string
 }
 
 describe('a schedule', () => {
-  test('starts anew at midnight in the time zone', () => {
+  test('restarts at midnight in the time zone', () => {
     const summer = instants(4 * HOUR, 'Europe/Zurich', '2026-06-30T22:00Z', '2026-07-01T22:00Z');
     expect(summer.map((at) => at.slice(11))).toEqual(['22:00', '02:00', '06:00', '10:00', '14:00', '18:00']);
     const winter = instants(4 * HOUR, 'Europe/Zurich', '2026-01-01T23:00Z', '2026-01-02T23:00Z');
     expect(winter.map((at) => at.slice(11))).toEqual(['23:00', '03:00', '07:00', '11:00', '15:00', '19:00']);
   });
 
-  test('whose period does not divide the day ends with a shorter one', () => {
+  test('a period that does not divide the day ends with a shorter interval', () => {
     const day = instants(7 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-02T08:00Z');
     expect(day.map((at) => at.slice(8))).toEqual([
       '01T00:00',
@@ -33,7 +33,7 @@ describe('a schedule', () => {
     ]);
   });
 
-  test('leaves to midnight what would come just before it', () => {
+  test('skips a run that would come just before midnight', () => {
     const day = instants(23 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-03T00:00Z');
     expect(day.map((at) => at.slice(8))).toEqual(['01T00:00', '02T00:00']);
   });
@@ -46,7 +46,7 @@ describe('a schedule', () => {
     expect(instants(HOUR, 'Europe/Zurich', '2026-03-28T23:00Z', '2026-03-29T22:00Z')).toHaveLength(23);
   });
 
-  test('of a week runs on Mondays, of two days on every other day', () => {
+  test('a weekly schedule runs on Mondays, and a two-day one every other day', () => {
     expect(instants(168 * HOUR, 'UTC', '2026-11-21T08:00Z', '2026-12-01T00:00Z')).toEqual([
       '2026-11-16T00:00',
       '2026-11-23T00:00',
@@ -56,13 +56,13 @@ describe('a schedule', () => {
     expect(new Set(gaps.map((at, n) => Date.parse(`${at}Z`) - Date.parse(`${gaps[n - 1]}Z`)).slice(1)).size).toBe(1);
   });
 
-  test('of a day without midnight starts at its first instant', () => {
+  test('on a day without midnight, starts at the day’s first instant', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     const { last } = createSchedule(6 * HOUR, 'Asia/Beirut');
     expect(last(new Date('2022-03-27T01:00Z')).toISOString()).toBe('2022-03-26T22:00:00.000Z');
   });
 
-  test('law: last and next agree, and the steps are neither long nor tiny, for all periods, zones and times', () => {
+  test('previous and next run times agree, with sensible gaps, for all periods, zones and times', () => {
     const zone = fc.constantFrom(
       'UTC',
       'Europe/Zurich',

@@ -34,7 +34,7 @@ describe('a visit', () => {
   const before = seen(trail(seals(5)), trail(seals(2), 'toy-1', 'sets'));
   const sets = trail(seals(2), 'toy-1', 'sets');
 
-  test('finds nothing in a history that is as it was, or has grown', () => {
+  test('passes a history that is unchanged or has grown', () => {
     for (const now of [5, 6, 500])
       expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
   });
@@ -50,26 +50,26 @@ describe('a visit', () => {
     ]);
   });
 
-  test('finds another manifest at a number that was seen, also in a history that is longer now', () => {
+  test('finds a replaced manifest, even if the history is now longer', () => {
     const [finding, more] = verifyNoRollbackOrFork(before, 'acme', [trail(seals(9, { turn: 4 })), sets]);
     expect([finding?.code, more]).toEqual(['HISTORY_FORKED', undefined]);
     expect(finding?.text).toContain(`manifest 4 of consortium is ${digest(4, 2)} here, but ${digest(4, 1)} when`);
   });
 
-  test('does not take another network, or a node of another kind, for the one that was seen', () => {
+  test('does not mistake another network or kind of node for the one seen before', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'beta', [trail(seals(5)), sets]))).toEqual(['NETWORK_CHANGED']);
     const otherKind = [trail(seals(5)), trail(seals(2), 'toy-1')];
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('is not held against by what a later one has seen, unless that is another history', () => {
+  test('state saved by a later run causes no finding, unless its history differs', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
 });
 
 describe('what is remembered', () => {
-  test('never moves back, whichever of two visits ends last, and forgets no node', () => {
+  test('saved state never moves back, whichever run ends last, and forgets no node', () => {
     const early = buildSeenRecord(acme, [trail(seals(3))], at(1));
     const late = buildSeenRecord(acme, [trail(seals(7))], at(2));
     expect(mergeSeenRecords(late, early)).toEqual(late);
@@ -79,7 +79,7 @@ describe('what is remembered', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('is the newest manifests of each chain, and a file with a gap or a chain twice is none', () => {
+  test('saved state has each chain’s newest manifests, and is invalid with a gap or a duplicate', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;
@@ -113,7 +113,7 @@ describe('two members', () => {
     }
   });
 
-  test('of which one remembers only what the other does not have yet are in doubt', () => {
+  test('the comparison is unknown if two members’ saved ranges do not overlap', () => {
     const far = trail(seals(300, { from: 201 }));
     const doubt = [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH' }];
     expect(compare([far], [trail(seals(200))])).toMatchObject(doubt);

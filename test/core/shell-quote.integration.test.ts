@@ -33,11 +33,11 @@ const ODD = [
   'a;b&c|d>e',
 ];
 
-test('a shell makes of each word the text that it stands for', () => {
+test('a shell expands each quoted word to its original text', () => {
   expect(heard(ODD.map(quoteShellArg))).toEqual(ODD);
 });
 
-test('so it does with any text', () => {
+test('quoting round-trips any text', () => {
   const text = fc.string({ unit: 'grapheme' }).filter((each) => !each.includes('\0'));
   fc.assert(
     fc.property(fc.array(text, { minLength: 1, maxLength: 50 }), (texts) => {
@@ -47,12 +47,12 @@ test('so it does with any text', () => {
   );
 });
 
-test('what a terminal would not show as it is stands there in octal, on one line', () => {
+test('unprintable characters are written in octal, on one line', () => {
   expect(quoteShellArg('two\nlines')).toBe(`"$(printf 'two\\012lines')"`);
   expect(quoteShellArg('validator-1/7')).toBe('validator-1/7');
 });
 
-test('a file whose name begins with a dash is no option', () => {
+test('a file name that begins with a dash is not read as an option', () => {
   expect(quoteShellPath('-rf')).toBe('./-rf');
   expect(quoteShellPath('- my plan.json')).toBe("'./- my plan.json'");
 });

@@ -44,7 +44,7 @@ const questions = () =>
     .map(({ args: [{ input }] }) => JSON.parse(Buffer.from(input.Payload as Uint8Array).toString()));
 
 describe('a restored copy', () => {
-  test('gets a new password, and is read with it as soon as it is in force', async () => {
+  test('gets a new password, and is read as soon as that takes effect', async () => {
     const facts = { heights: [{ schema: 'public', status: 'rows', rows: [{ height: '7' }] }] };
     const refused = answer({ errorType: 'WrongPassword', errorMessage: 'no' });
     lambda
@@ -64,7 +64,7 @@ describe('a restored copy', () => {
     expect(second.password).toHaveLength(32);
   });
 
-  test('that cannot be read says why, and is not asked again', async () => {
+  test('an unreadable copy reports why, and is not retried', async () => {
     lambda.on(InvokeCommand).resolves(answer({ errorType: 'DatabaseNotReadable', errorMessage: 'permission denied' }));
     await expect(read()).rejects.toMatchObject({
       name: 'CopyUnreadable',
@@ -82,7 +82,7 @@ describe('a restored copy', () => {
   // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
   const refusal = (name: string) => Object.assign(new Error('The function is not ready'), { name });
 
-  test('is read although the reader was inactive, and needs minutes to come back', async () => {
+  test('is read even if the reader Lambda is inactive and needs minutes to start', async () => {
     let calls = 0;
     lambda.on(InvokeCommand).callsFake(() => {
       calls += 1;
@@ -92,7 +92,7 @@ describe('a restored copy', () => {
     expect(await read()).toEqual({});
   });
 
-  test('whose reader never comes back is given up, and says why', async () => {
+  test('fails with a reason if the reader Lambda never starts', async () => {
     lambda.on(InvokeCommand).rejects(refusal('ResourceConflictException'));
     await expect(read()).rejects.toMatchObject({
       name: 'CopyUnreadable',
@@ -100,7 +100,7 @@ describe('a restored copy', () => {
     });
   });
 
-  test('whose reader may have run is not read a second time', async () => {
+  test('is not read again if the reader Lambda may already have run', async () => {
     lambda.on(InvokeCommand).rejects(refusal('TimeoutError'));
     await expect(read()).rejects.toMatchObject({ name: 'CopyUnreadable' });
     expect(questions()).toHaveLength(1);
@@ -116,7 +116,7 @@ describe('a restored copy', () => {
     expect(beside.length).toBeLessThanOrEqual(52);
   });
 
-  test('whose password is never in force is given up', async () => {
+  test('fails if the new password never takes effect', async () => {
     lambda.on(InvokeCommand).resolves(answer({ errorType: 'WrongPassword', errorMessage: 'no' }));
     await expect(read()).rejects.toMatchObject({ name: 'CopyUnreadable' });
   });

@@ -28,14 +28,14 @@ const allowing = (hole: (request: S3Request) => boolean) => {
 };
 
 describe('the check of a member’s bucket', () => {
-  test('finds nothing in one that only lets us add, and leaves a canary of the instant', async () => {
+  test('passes a bucket that only lets us add, and leaves a timestamped test object', async () => {
     expect(await check()).toEqual([]);
     expect(String(fixture.held(CANARY))).toContain(NOW.toISOString());
     expect([...fixture.fake.memory.objects.keys()]).toEqual([CANARY, ...FIRST].map((key) => PREFIX + key));
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('finds nothing in one that locks what comes, by default, and hides nothing there', async () => {
+  test('passes a bucket with default Object Lock, and hides no object there', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await check()).toEqual([]);
     fixture.fake.memory.allows = () => true;
@@ -56,14 +56,14 @@ describe('the check of a member’s bucket', () => {
       ({ operation, key }) => operation === 'CreateMultipartUpload' && key.startsWith(PREFIX.slice(0, -1)),
       'WIDE_OPEN',
     ],
-  ])('names one that lets us %s', async (_, hole, name) => {
+  ])('reports a bucket that lets us %s', async (_, hole, name) => {
     allowing(hole);
     const faults = await check();
     expect(faults).toMatchObject([{ name, remedy: expect.stringContaining('members policy') }]);
     expect([...fixture.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('copies from the vault as deliveries do, and names a bucket that refuses this', async () => {
+  test('copies from the vault like a delivery, and reports a bucket that refuses it', async () => {
     const copying = { source: fixture.source };
     expect(await check(copying)).toEqual([]);
     expect(fixture.seen('CompleteMultipartUpload')).toEqual([]);
@@ -77,7 +77,7 @@ describe('the check of a member’s bucket', () => {
     expect(await check(copying)).toEqual([]);
   });
 
-  test('names everything that is wrong at once', async () => {
+  test('reports all problems at once', async () => {
     fixture.fake.memory.allows = () => true;
     expect(await names()).toEqual(['OVERWRITABLE', 'DELETABLE', 'WIDE_OPEN']);
     // Aborted, where we may.
@@ -97,7 +97,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('takes no other answer than 403 for a refusal', async () => {
+  test('counts only HTTP 403 as a refusal', async () => {
     fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
@@ -117,7 +117,7 @@ describe('the check of a member’s bucket', () => {
       'ANOTHER_KEY',
     ],
     ['that encrypts not at all', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
-  ])('names one %s', async (_, harm, name) => {
+  ])('reports a bucket %s', async (_, harm, name) => {
     harm();
     expect(await names()).toEqual([name]);
   });
@@ -127,12 +127,12 @@ describe('the check of a member’s bucket', () => {
     [{ bucket: 'bank.a' }, 'BAD_NAME'],
     [{ bucket: '169.254.169.254' }, 'BAD_NAME'],
     [{ kmsKey: 'arn:aws:kms:eu-central-1:999999999999:key/ours' }, 'ANOTHER_KEY'],
-  ])('of %j makes no call', async (more, name) => {
+  ])('checking %j makes no request', async (more, name) => {
     expect(await names(more)).toEqual([name]);
     expect(fixture.fake.log).toEqual([]);
   });
 
-  test('accepts a silent server about encryption only on an operator’s word', async () => {
+  test('accepts a server that reports no encryption only if the operator allows it', async () => {
     fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
     fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
@@ -141,19 +141,19 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'of a server that is away (%s) has found nothing out',
+    'an unreachable server (%s) gives no verdict',
     async (operation) => {
       fixture.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
       await expect(check()).rejects.toMatchObject({ name: 'MemberUnavailable' });
     },
   );
 
-  test('with its own credentials refused blames no member', async () => {
+  test('does not blame the member if our own credentials are refused', async () => {
     fixture.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
     await expect(check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });
 
-  test('names the owner with every call', async () => {
+  test('sends the expected bucket owner with every request', async () => {
     await check();
     expect(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).toEqual(
       fixture.fake.log.map(() => OWNER),
@@ -168,7 +168,7 @@ describe('the check of a member’s bucket', () => {
   });
 });
 
-describe('a host that has no address, as of a Region that there is not', () => {
+describe('a host name that does not resolve, as for a wrong Region', () => {
   const unresolved = (code: string) => {
     const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
     const client = createMemberS3Client({ region: 'eu-nowhere-9', credentials });
@@ -177,7 +177,7 @@ describe('a host that has no address, as of a Region that there is not', () => {
     return { client, region: 'eu-nowhere-9' };
   };
 
-  test('is named to a member whose bucket was never reached, with what it corrects', async () => {
+  test('is reported with a fix if the member’s bucket was never reached', async () => {
     expect(await check(unresolved('ENOTFOUND'))).toMatchObject([
       {
         name: 'NOT_REACHED',
@@ -187,23 +187,23 @@ describe('a host that has no address, as of a Region that there is not', () => {
     ]);
   });
 
-  test('is passing trouble where the bucket was reached before, or where no name server answers', async () => {
+  test('is a temporary error if the bucket was reached before, or DNS is down', async () => {
     const away = { name: 'MemberUnavailable' };
     await expect(check({ ...unresolved('ENOTFOUND'), wasSound: true })).rejects.toMatchObject(away);
     await expect(check(unresolved('EAI_AGAIN'))).rejects.toMatchObject(away);
   });
 });
 
-describe('a bucket that was found sound before', () => {
+describe('a bucket that passed an earlier check', () => {
   beforeEach(async () => void (await check()));
   const again = () => check({ wasSound: true });
 
-  test('is so again while what the first check left is there', async () => {
+  test('passes again while the first check’s test object is there', async () => {
     expect(await again()).toEqual([]);
     expect(await again()).toEqual([]);
   });
 
-  test('and that was emptied since, or made anew, is named: what was delivered is not there', async () => {
+  test('is reported if it was emptied or recreated since', async () => {
     empty();
     expect(await again()).toMatchObject([{ name: 'EMPTIED', remedy: expect.stringContaining('again') }]);
   });
@@ -215,7 +215,7 @@ describe('a bucket that was found sound before', () => {
   });
 
   test.each(['the answer is lost', 'the server is away before it ends', 'what it found is lost'])(
-    'and was emptied is named also by the check after one where %s',
+    'an emptied bucket is still reported after a check where %s',
     async (how) => {
       empty();
       const first = PREFIX + (FIRST[0] ?? '');
@@ -230,13 +230,13 @@ describe('a bucket that was found sound before', () => {
     },
   );
 
-  test('is not taken for emptied by a check that is the first of its registration', async () => {
+  test('the first check of a registration never reports the bucket as emptied', async () => {
     empty();
     expect(await check()).toEqual([]);
   });
 });
 
-test('on another server, whose policies cannot refuse to overwrite, versions do as well', async () => {
+test('versioning is enough on a server whose policies cannot forbid overwrites', async () => {
   allowing(({ operation, key }) => operation === 'PutObject' && key.startsWith(PREFIX));
   expect(await names({ otherServer: true })).toEqual([]);
   const s3 = fixture.fake.memory.answer;

@@ -260,7 +260,7 @@ if (binary === undefined) {
     test('reaches everybody', () => {});
   });
 } else {
-  describe('delivery from a bucket into buckets of ten other accounts, on a real S3 server and over a bad line', () => {
+  describe('delivery to buckets of ten other accounts, on a real S3 server over a faulty connection', () => {
     let s3: MembersOnS3;
     beforeAll(async () => {
       s3 = await MembersOnS3.start(binary, MEMBERS);
@@ -278,7 +278,7 @@ if (binary === undefined) {
       if (seeds.length > 1) expect([...s3.line.met.keys()].sort()).toEqual([...PROXY_FAULTS].sort());
     }, 1_200_000);
 
-    test('brings ten members 500 files', async () => {
+    test('delivers 500 files to ten members', async () => {
       const history = await historyOf([[100, 100], [100, 100], [100]], 1);
       const files = history.stages.flat().filter(([key]) => key.endsWith('.rlp'));
       expect(files).toHaveLength(500);

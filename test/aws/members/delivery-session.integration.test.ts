@@ -85,11 +85,11 @@ describe('the session of a delivery', () => {
     expect(await allows(session, action, resource)).toBe(false);
   });
 
-  test('adds nothing where another account owns the bucket', async () => {
+  test('cannot write to a bucket that another account owns', async () => {
     expect(await allows(session, 's3:PutObject', bucket('ledgerhold/acme/bank-a/x'), {}, '666666666666')).toBe(false);
   });
 
-  test('reads of the vault what members may see, and nothing else', async () => {
+  test('reads only the vault files that members may see', async () => {
     const reads = (key: string) => allows(session, 's3:GetObject', vault(key), {}, US);
     for (const key of ['chain/consortium/x', 'keys/abc.pem', 'format.json']) expect(await reads(key)).toBe(true);
     for (const key of ['sets/v/x', 'members/bank-b/1.json', 'deliveries/x', 'leases/x', 'format.json2']) {
@@ -100,7 +100,7 @@ describe('the session of a delivery', () => {
     );
   });
 
-  test('may list the vault, because S3 else hides that an object is missing', async () => {
+  test('may list the vault, because S3 otherwise hides that an object is missing', async () => {
     expect(await allows(session, 's3:ListBucket', 'arn:aws:s3:::vault', {}, US)).toBe(true);
     expect(
       await allows(
@@ -113,7 +113,7 @@ describe('the session of a delivery', () => {
     ).toBe(false);
   });
 
-  test('uses the member’s key, and the vault’s to decrypt, through S3 alone', async () => {
+  test('may use the member’s key and decrypt with the vault’s key, only through S3', async () => {
     const through = (region: string) => ({ 'kms:ViaService': `s3.${region}.amazonaws.com` });
     expect(await allows(session, 'kms:GenerateDataKey', KEY, through('eu-central-1'))).toBe(true);
     expect(await allows(session, 'kms:Decrypt', KEY, through('eu-central-1'))).toBe(true);
@@ -123,7 +123,7 @@ describe('the session of a delivery', () => {
     expect(await allows(session, 'kms:Sign', KEY, through('eu-central-1'))).toBe(false);
   });
 
-  test('uses keys in China, whose domain ends otherwise', async () => {
+  test('can use keys in China, where the domain differs', async () => {
     const china = { ...session, region: 'cn-north-1' };
     for (const domain of ['amazonaws.com', 'amazonaws.com.cn']) {
       const through = { 'kms:ViaService': `s3.cn-north-1.${domain}` };
@@ -131,14 +131,14 @@ describe('the session of a delivery', () => {
     }
   });
 
-  test('of a check may try what the member has to refuse, with canaries alone', async () => {
+  test('a check may try forbidden actions only on test objects', async () => {
     expect(await allows(checking, 's3:DeleteObject', CANARY)).toBe(true);
     expect(await allows(checking, 's3:PutObject', OUTSIDE)).toBe(true);
     expect(await allows(checking, 's3:DeleteObject', bucket('ledgerhold/acme/bank-a/chain/x'))).toBe(false);
     expect(await allows(checking, 's3:PutObject', bucket('ledgerhold/acme/bank-b/x'))).toBe(false);
   });
 
-  test('of reading back reads under the prefix and adds canaries, and nothing else', async () => {
+  test('a read-back may only read under the prefix and add test objects', async () => {
     const reading: DeliverySession = { ...session, purpose: 'read', source: undefined as never };
     expect(await allows(reading, 's3:GetObject', bucket('ledgerhold/acme/bank-a/chain/x'))).toBe(true);
     expect(await allows(reading, 's3:PutObject', CANARY)).toBe(true);
@@ -154,7 +154,7 @@ describe('the session of a delivery', () => {
     expect(await allows(checking, 's3:GetObject', CANARY)).toBe(false);
   });
 
-  test('has a policy that STS takes, for the longest names', async () => {
+  test('the policy fits the STS size limit with the longest names', async () => {
     const long = {
       ...checking,
       bucket: 'b'.repeat(63),
@@ -186,7 +186,7 @@ describe('the client of a delivery', () => {
     expect(JSON.parse(String(Policy))).toEqual(buildSessionPolicy(session));
   });
 
-  test('asks again before its credentials expire, and not before', async () => {
+  test('renews its credentials shortly before they expire, and not earlier', async () => {
     sts.on(AssumeRoleCommand).resolvesOnce(given(new Date(Date.now() + 60_000)));
     sts.on(AssumeRoleCommand).resolves(given(new Date(Date.now() + 3_600_000)));
     const { credentials } = createDeliveryClient(real, session).config;
@@ -195,12 +195,15 @@ describe('the client of a delivery', () => {
     expect((await credentials()).expiration?.getTime()).toBeGreaterThan(Date.now() + 3_000_000);
   });
 
-  test.each(['AccessDenied', 'ThrottlingException'])('without the role (%s) blames no member', async (name) => {
-    sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name }));
-    const refused = { name: 'DeliveryRoleUnusable', message: expect.stringContaining(session.roleArn) };
-    const put = new PutObjectCommand({ Bucket: 'bank-a', Key: 'x', Body: 'x' });
-    await expect(createDeliveryClient(real, session).send(put)).rejects.toMatchObject(refused);
-    sts.on(AssumeRoleCommand).resolves({});
-    await expect(createSessionCredentials(real, session)()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
-  });
+  test.each(['AccessDenied', 'ThrottlingException'])(
+    'does not blame the member if the role is unavailable (%s)',
+    async (name) => {
+      sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name }));
+      const refused = { name: 'DeliveryRoleUnusable', message: expect.stringContaining(session.roleArn) };
+      const put = new PutObjectCommand({ Bucket: 'bank-a', Key: 'x', Body: 'x' });
+      await expect(createDeliveryClient(real, session).send(put)).rejects.toMatchObject(refused);
+      sts.on(AssumeRoleCommand).resolves({});
+      await expect(createSessionCredentials(real, session)()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
+    },
+  );
 });

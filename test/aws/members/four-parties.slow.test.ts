@@ -177,7 +177,7 @@ if (binary === undefined) {
       }
     });
 
-    test('a bucket of another owner than was registered gets no byte', async () => {
+    test('nothing is written to a bucket whose owner differs from the registration', async () => {
       const bytes = Buffer.from('x');
       const item = { key: 'stray', size: 1, sha256: sha256(bytes), kind: 'file' as const };
       await fixture.vault.putOnce(item.key, bytes);
@@ -212,7 +212,7 @@ if (binary === undefined) {
       expect(await fixture.share('bank-a').get('forged')).toBeUndefined();
     });
 
-    test('a member that grants reads is read back within a week; another byte, and an object that is gone, are found', async () => {
+    test('a member’s copy is re-read within a week, and changed or missing objects are found', async () => {
       const { vault } = fixture;
       const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-readable';
@@ -264,11 +264,11 @@ if (binary === undefined) {
 
     // That the policy keeps us from overwriting is not shown here: no server that can be had knows `s3:if-none-match`,
     // nor the condition of a copy. The fake over HTTP and the simulation of IAM show it.
-    test('a check is content with versions, where the server knows no condition that refuses to overwrite', async () => {
+    test('a check accepts versioning if the server has no conditional writes', async () => {
       expect(await fixture.destination('bank-b', { copies: false }).check()).toEqual([]);
     });
 
-    test('a check names a bucket that lets us delete, and one that lets us add anywhere', async () => {
+    test('a check reports buckets that let us delete or write anywhere', async () => {
       const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-open';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));

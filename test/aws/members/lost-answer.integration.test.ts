@@ -21,8 +21,8 @@ async function* bytes(): AsyncGenerator<Uint8Array> {
 const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
 const inParts = () => createS3Destination({ ...fixture.options, partsFrom: 5 }, fixture.clock);
 
-describe('an answer that is lost after the object was made', () => {
-  test('of a body leaves no more known than that something is there', async () => {
+describe('a response that is lost after the object was created', () => {
+  test('after a single upload, only the object’s existence is known', async () => {
     fixture.fake.plan('PutObject', 'drop after');
     expect(await put(fixture.streaming)).toEqual({ outcome: 'there' });
     expect(fixture.held(KEY)).toEqual(body);
@@ -31,21 +31,21 @@ describe('an answer that is lost after the object was made', () => {
   test.each([
     ['an upload', () => put(inParts())],
     ['a copy', () => put(fixture.copying)],
-  ])('of %s is known to be ours, by an upload that is gone', async (_, send) => {
+  ])('%s is recognized as ours because its multipart upload is gone', async (_, send) => {
     // S3 may look at the key first, and say that it is taken.
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     expect(await send()).toEqual({ outcome: 'written', encryption: 'AES256' });
   });
 
-  test('of a small object that claims a place is known to be ours, too', async () => {
+  test('a small object that claims its key is also recognized as ours', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     const claim: Deliverable = { ...item, asClaim: true };
     expect(await fixture.streaming.put(claim, bytes, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
   });
 
-  test('but by somebody else who was first, by an upload that is still there', async () => {
+  test('an object is recognized as someone else’s if our multipart upload is still open', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop');
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'CompleteMultipartUpload') fixture.lay(PREFIX + KEY, Buffer.from('theirs'));
@@ -61,14 +61,14 @@ describe('an answer that is lost after the object was made', () => {
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('is not settled by an upload that is gone when the answer to its end was lost, too', async () => {
+  test('the outcome is unknown if the response to aborting the upload was lost too', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', 'drop after');
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('of an upload that S3 then does not know is left to the next delivery', async () => {
+  test('an upload that S3 no longer knows is left to the next delivery', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     await expect(put(inParts())).rejects.toBeInstanceOf(MemberUnavailable);
     expect(await put(inParts())).toEqual({ outcome: 'there' });

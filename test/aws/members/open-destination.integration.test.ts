@@ -27,7 +27,7 @@ afterEach(async () => {
 const bucket = { kind: 'bucket', bucket: 'bank-a', region: 'eu-central-1', account: OWNER } as const;
 const names = { network: 'acme', member: 'bank-a' };
 
-test('a member’s bucket is opened as the registry has it, and is sent what the vault gives', async () => {
+test('a member’s bucket is opened as registered, and receives the vault’s bytes', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   // Never asked: a role of AWS is none of another server.
   const roleArn = 'arn:aws:iam::999999999999:role/ledgerhold-acme-delivery';
@@ -38,7 +38,7 @@ test('a member’s bucket is opened as the registry has it, and is sent what the
   expect(fixture.held('chain/x')).toEqual(bytes);
 });
 
-test('of a vault in a bucket of the same servers bytes are copied, of one elsewhere they are sent', async () => {
+test('files are copied server-side from a vault on the same service, and uploaded otherwise', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   fixture.lay(`${SOURCE}chain/x`, bytes);
   const source = { bucket: 'vault', prefix: 'acme', region: 'eu-central-1', account: OWNER };
@@ -58,7 +58,7 @@ test('of a vault in a bucket of the same servers bytes are copied, of one elsewh
   ]);
 });
 
-test('of a bucket that was found sound before, its check misses what was left there then', async () => {
+test('the check of a bucket that passed before notices that its test object is gone', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   expect(await openS3Destination({ ...names, destination }, fixture.clock).check()).toEqual([]);
   fixture.fake.memory.objects.clear();

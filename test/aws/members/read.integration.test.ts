@@ -31,20 +31,20 @@ test('S3 denies missing and forbidden objects alike, so read permission decides 
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
 });
 
-test('whether we may read is learned from a canary alone, and can be asked again in the same moment', async () => {
+test('read permission is probed with a test object, and the probe can be repeated at once', async () => {
   expect([await mayRead(), await mayRead()]).toEqual([true, true]);
   expect(new Set(fixture.fake.log.map(({ key }) => key.startsWith(`${PREFIX}canary/`)))).toEqual(new Set([true]));
   expect(new Set(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).size).toBe(1);
 });
 
-test('a canary that comes back as something else is none of ours', async () => {
+test('a test object with other content is not ours', async () => {
   await mayRead();
   const [key = ''] = fixture.fake.log.map((request) => request.key);
   fixture.lay(key, Buffer.from('other words'));
   expect(await mayRead()).toBe(false);
 });
 
-test('a server in trouble is asked again, and a line that breaks is no word about the object', async () => {
+test('server errors are retried, and a broken connection says nothing about the object', async () => {
   fixture.fake.plan('GetObject', { status: 503, code: 'SlowDown' }, 2);
   expect(await read()).toEqual(bytes);
   fixture.fake.plan('GetObject', 'cut');
@@ -53,7 +53,7 @@ test('a server in trouble is asked again, and a line that breaks is no word abou
   expect(await errorOf(read())).toBeInstanceOf(MemberUnavailable);
 });
 
-test('a bucket of another owner, or none, is refused and not taken for one that is closed', async () => {
+test('a missing bucket, or another owner’s, is an error and not just unreadable', async () => {
   const other = createS3Destination({ ...fixture.options, account: '222222222222' }, fixture.clock);
   const error = await errorOf(other.mayRead?.(never));
   expect(error).toBeInstanceOf(MemberRefused);
@@ -62,7 +62,7 @@ test('a bucket of another owner, or none, is refused and not taken for one that 
   expect(((await errorOf(read())) as MemberRefused).fault.name).toBe('NO_SUCH_BUCKET');
 });
 
-test('a signal that aborts ends it with its reason', async () => {
+test('an abort ends the read with its reason', async () => {
   fixture.fake.plan('GetObject', 'stall');
   const reason = new Error('interrupted');
   const controller = new AbortController();

@@ -84,7 +84,7 @@ async function refusalOf(work: Promise<unknown>): Promise<MemberRefused> {
 }
 
 describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
-  test('says how it was stored, and names owner, condition and encryption, and nothing else of its own', async () => {
+  test('a put reports how it was stored, and sends only owner, condition and encryption headers', async () => {
     const { fake } = fixture;
     const stored = await send();
     expect(stored).toEqual({
@@ -104,7 +104,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(begun.map(({ headers }) => headers['x-amz-server-side-encryption'])).toEqual(['AES256']);
   });
 
-  test('under the member’s key is asked for, and answered, with its full ARN', async () => {
+  test('a member’s key is requested and confirmed by its full ARN', async () => {
     const kmsKey = MEMBERS_KEY;
     const options = { ...fixture.options, kmsKey };
     fixture.streaming = createS3Destination(options, fixture.clock);
@@ -113,7 +113,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(await send()).toMatchObject({ outcome: 'written', encryption: MEMBERS_KEY });
   });
 
-  test('goes into a bucket that locks what comes, by default', async () => {
+  test('writes to a bucket with default Object Lock', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await send()).toMatchObject({ outcome: 'written' });
   });
@@ -131,7 +131,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['a server in trouble', { status: 500, code: 'InternalError' }],
     ['a success that holds an error', { status: 200, code: 'InternalError' }],
     ['a cut connection', 'drop'],
-  ])('meets %s, and is sent again', async (__, fault) => {
+  ])('a put is retried after %s', async (__, fault) => {
     fixture.fake.plan(commit, fault, 2);
     expect(await send()).toMatchObject({ outcome: 'written' });
     // Full jitter: at most so much.
@@ -143,7 +143,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['a storm of 503', { status: 503, code: 'SlowDown' }],
     ['successes that hold errors', { status: 200, code: 'InternalError' }],
     ['cut connections', 'drop'],
-  ])('that meets nothing but %s is unavailable, and leaves nothing', async (__, fault) => {
+  ])('a put that only gets %s fails as unavailable, and leaves nothing', async (__, fault) => {
     fixture.fake.plan(commit, fault, 6);
     await expect(send()).rejects.toBeInstanceOf(MemberUnavailable);
     expect(fixture.seen(commit)).toHaveLength(6);
@@ -159,22 +159,19 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     [400, 'IllegalLocationConstraintException', 'ANOTHER_REGION', 'Region'],
     [400, 'KMS.DisabledException', 'KEY_UNUSABLE', 'Enable the key'],
     [400, 'InvalidRequest', 'REFUSED', 'members policy'],
-  ])(
-    'that is answered %i %s is refused at once as %s, with a remedy for the member',
-    async (status, code, name, says) => {
-      fixture.fake.plan(commit, { status, code });
-      const { fault } = await refusalOf(send());
-      expect(fault).toMatchObject({ name, remedy: expect.stringContaining(says) });
-      expect(fixture.seen(commit)).toHaveLength(1);
-      expect(fixture.held(key)).toBeUndefined();
-      expect(fixture.fake.memory.uploads.size).toBe(0);
-    },
-  );
+  ])('a response of %i %s fails at once as %s, with a remedy for the member', async (status, code, name, says) => {
+    fixture.fake.plan(commit, { status, code });
+    const { fault } = await refusalOf(send());
+    expect(fault).toMatchObject({ name, remedy: expect.stringContaining(says) });
+    expect(fixture.seen(commit)).toHaveLength(1);
+    expect(fixture.held(key)).toBeUndefined();
+    expect(fixture.fake.memory.uploads.size).toBe(0);
+  });
 
   test.each([
     ['PreconditionFailed', { outcome: 'there' }],
     ['AccessDenied', 'ACCESS_DENIED'],
-  ])('is understood at once if %s comes inside a 200', async (code, means) => {
+  ])('%s inside an HTTP 200 is recognized at once', async (code, means) => {
     if (commit === 'PutObject') return;
     fixture.fake.plan(commit, { status: 200, code });
     const end = await send().catch(({ fault }: MemberRefused) => fault.name);
@@ -183,20 +180,20 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 
   test.each(['ExpiredToken', 'InvalidAccessKeyId', 'RequestTimeTooSkewed'])(
-    'that fails by our own %s is no member’s fault',
+    'a failure of our own %s is not blamed on the member',
     async (code) => {
       fixture.fake.plan(commit, { status: 403, code });
       await expect(send()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
     },
   );
 
-  test('to a bucket that another account owns now gets no byte there', async () => {
+  test('nothing is written to a bucket that now has another owner', async () => {
     fixture.fake.memory.owners.set('bank-a', '666666666666');
     expect((await refusalOf(send())).fault.name).toBe('ACCESS_DENIED');
     expect([...fixture.fake.memory.objects.keys()].filter((each) => each.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('that S3 encrypts with another key than was agreed on is refused', async () => {
+  test('a put is refused if S3 encrypts it with another key than agreed', async () => {
     fixture.fake.memory.encrypts = () => ({
       'x-amz-server-side-encryption': 'aws:kms',
       'x-amz-server-side-encryption-aws-kms-key-id': OURS_KEY,
@@ -256,14 +253,14 @@ describe('a body', () => {
     expect(fixture.held(KEY)).toBeUndefined();
   });
 
-  test('that was damaged on the way is read and sent again', async () => {
+  test('bytes damaged in transit are read and sent again', async () => {
     fixture.fake.plan('PutObject', 'flip', 2);
     expect(await put(fixture.streaming)).toMatchObject({ outcome: 'written' });
     expect(streams).toBe(3);
     expect(fixture.held(KEY)).toEqual(body);
   });
 
-  test('in parts survives a line that breaks at every part', async () => {
+  test('a multipart upload survives a broken connection at every part', async () => {
     const long = Buffer.concat(Array.from({ length: 40 }, (_, n) => Buffer.alloc(1024 * 1024, n)));
     const of = { ...item, size: long.length, sha256: sha256(long) };
     async function* source(): AsyncGenerator<Uint8Array> {
@@ -290,7 +287,7 @@ const hide = () => {
 };
 
 describe('a copy', () => {
-  test('takes no byte, tag or metadata through or along', async () => {
+  test('a server-side copy transfers no bytes through us, and no tags or metadata', async () => {
     fixture.fake.memory.objects.set(SOURCE + KEY, {
       body,
       modified: new Date(),
@@ -317,21 +314,21 @@ describe('a copy', () => {
     expect(fixture.fake.memory.objects.get(PREFIX + KEY)?.metadata).toEqual({});
   });
 
-  test('of what was read anyway is a body: S3 then has its digest', async () => {
+  test('an object that was already read is uploaded, so that S3 gets its digest', async () => {
     expect(await put(fixture.copying, { ...item, kind: 'document', bytes: body })).toMatchObject({
       outcome: 'written',
     });
     expect(fixture.fake.log.map(({ operation }) => operation)).toEqual(['PutObject']);
   });
 
-  test('of a large object is made in parts of 512 MiB', async () => {
+  test('a large object is copied in parts of 512 MiB', async () => {
     layLarge();
     await put(fixture.copying, large);
     expect(fixture.seen('UploadPartCopy')).toHaveLength(10);
     expect(String(fixture.held(large.key))).toMatch(/^\[bytes=0-536870911\].*\[bytes=4831838208-5368709119\]$/);
   });
 
-  test('that lost a race is begun again from the start, as S3 wants it', async () => {
+  test('a copy that lost a race starts again, as S3 requires', async () => {
     fixture.fake.plan('CompleteMultipartUpload', race);
     expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
     const made = ['CreateMultipartUpload', 'UploadPartCopy', 'CompleteMultipartUpload'];
@@ -342,7 +339,7 @@ describe('a copy', () => {
     ]);
   });
 
-  test('survives a line that breaks at every part, and is taken back if one part is refused', async () => {
+  test('a copy survives a broken connection at every part, and is aborted if a part is refused', async () => {
     layLarge();
     fixture.fake.plan('UploadPartCopy', 'drop', 10);
     expect(await put(fixture.copying, large)).toMatchObject({ outcome: 'written' });
@@ -353,7 +350,7 @@ describe('a copy', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('whose parts are not copied within its time is taken back: nobody pays for what does not come through', async () => {
+  test('a copy that exceeds its time limit is aborted, so that its parts cost nothing', async () => {
     layLarge();
     const within = (milliseconds: number) =>
       createS3Destination({ ...fixture.options, source: fixture.source, copyWithin: milliseconds }, fixture.clock);
@@ -374,19 +371,16 @@ describe('a copy', () => {
     ['not to be seen', () => hide(), VaultUnavailable],
     ['another’s', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
     ['away', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
-  ])(
-    'of an object that is %s in the vault is not the member’s fault, and asks nothing of it',
-    async (_, harm, error) => {
-      harm();
-      await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
-      expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
-    },
-  );
+  ])('an object that is %s in the vault is not blamed on the member', async (_, harm, error) => {
+    harm();
+    await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
+    expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
+  });
 
   test.each<[string, () => void]>([
     ['is removed', () => void fixture.fake.memory.objects.delete(SOURCE + KEY)],
     ['becomes another', () => fixture.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
-  ])('of an object that %s between look and copy is not the member’s fault either', async (_, harm) => {
+  ])('an object that %s between the check and the copy is not blamed on the member', async (_, harm) => {
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') harm();
     };
@@ -395,13 +389,13 @@ describe('a copy', () => {
   });
 });
 
-test('a right to the key that is missing is named as the key’s, though S3 calls it AccessDenied', async () => {
+test('a missing key permission is reported as such, though S3 says AccessDenied', async () => {
   const message = 'not authorized to perform: kms:GenerateDataKey on this resource';
   fixture.fake.plan('PutObject', { status: 403, code: 'AccessDenied', message });
   expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');
 });
 
-test('without credentials nothing is tried again, and no member is to blame', async () => {
+test('missing credentials are not retried, and not blamed on the member', async () => {
   const none = async () => Promise.reject(Object.assign(new Error('none'), { name: 'CredentialsProviderError' }));
   const client = createMemberS3Client({ region: 'eu-central-1', endpoint: fixture.fake.endpoint, credentials: none });
   const destination = createS3Destination({ ...fixture.options, client }, fixture.clock);
@@ -410,13 +404,13 @@ test('without credentials nothing is tried again, and no member is to blame', as
   client.destroy();
 });
 
-test('a success that nobody can read is as good as a lost answer', async () => {
+test('an unreadable success response is treated as a lost response', async () => {
   fixture.fake.plan('CompleteMultipartUpload', { status: 200, code: '<<<&' });
   expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
 });
 
 describe('the policy of the member', () => {
-  test('that stops to allow in the middle refuses, and leaves what was delivered', async () => {
+  test('a permission revoked during delivery fails it, and delivered files stay', async () => {
     await put(fixture.streaming);
     fixture.fake.memory.allows = () => false;
     expect((await refusalOf(put(fixture.streaming, { ...item, key: 'chain/consortium/next' }))).fault.name).toBe(
@@ -425,7 +419,7 @@ describe('the policy of the member', () => {
     expect(fixture.held(KEY)).toEqual(body);
   });
 
-  test('is all that delivery needs: no read, list or delete is ever tried', async () => {
+  test('delivery never tries to read, list or delete', async () => {
     const asked = new Set<string>();
     fixture.fake.memory.allows = (request) => {
       if (!isAllowedAddOnly(request)) asked.add(request.operation);

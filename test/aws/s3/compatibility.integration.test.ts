@@ -44,25 +44,28 @@ test('an S3-compatible server is probed once; afterwards one listing is enough',
 test.each([
   ['any write', /^PutObject$/, 'overwrites'],
   ['an upload in parts', /^CompleteMultipartUpload$/, 'overwrites'],
-])('one that ignores the condition of %s is refused, each time', async (_, operation, word) => {
+])('a server that ignores the write condition of %s is refused every time', async (_, operation, word) => {
   otherwise((request, s3) => s3(operation.test(request.operation) ? without(request, 'if-none-match') : request));
   for (let run = 1; run <= 2; run += 1) {
     await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining(word) });
   }
 });
 
-test.each([501, 400])('one that answers %i to the condition is refused by what it lacks', async (status) => {
-  otherwise((request, s3) => (request.headers['if-none-match'] === undefined ? s3(request) : { status }));
-  const words = expect.stringContaining(`${status} to If-None-Match`);
-  await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: words });
-});
+test.each([501, 400])(
+  'a server that answers a conditional write with %i is refused, naming the missing feature',
+  async (status) => {
+    otherwise((request, s3) => (request.headers['if-none-match'] === undefined ? s3(request) : { status }));
+    const words = expect.stringContaining(`${status} to If-None-Match`);
+    await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: words });
+  },
+);
 
-test('one that refuses every write is not blamed for its conditions', async () => {
+test('a server that denies every write is not blamed for lacking conditional writes', async () => {
   otherwise((request, s3) => (request.operation === 'PutObject' ? { status: 400 } : s3(request)));
   await expect(tried()).rejects.toMatchObject({ name: 'VaultUnavailable' });
 });
 
-test('one whose listings are late is refused', async () => {
+test('a server whose listings lag behind writes is refused', async () => {
   let before: S3Response | undefined;
   let now: S3Response | undefined;
   otherwise((request, s3) => {
@@ -76,7 +79,7 @@ test('one whose listings are late is refused', async () => {
 test.each([
   ['start-after', 'after a key'],
   ['continuation-token', 'next page'],
-])('one that does not look at %s is refused', async (parameter, word) => {
+])('a server that does not check %s is refused', async (parameter, word) => {
   otherwise((request, s3) => {
     const query = new URLSearchParams(request.query);
     query.delete(parameter);

@@ -3,7 +3,7 @@ import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { createPresignedUrlProvider } from '../../../src/aws/s3/downloads.ts';
 import { InvalidKey } from '../../../src/vault/keys.ts';
 
-describe('a URL to download an object of the vault by', () => {
+describe('a download URL for a vault object', () => {
   const credentials = { accessKeyId: 'ASIAEXAMPLE', secretAccessKey: 'secret', sessionToken: 'session' };
   const downloads = createPresignedUrlProvider({
     client: createS3Client({ region: 'eu-central-1', credentials }),
@@ -12,7 +12,7 @@ describe('a URL to download an object of the vault by', () => {
     account: '111111111111',
   });
 
-  test('is of that object alone, signed with version 4 as a key of KMS wants it, for so long, and names the bucket’s owner', async () => {
+  test('is limited to one object and the given time, uses Signature Version 4, and names the bucket’s owner', async () => {
     const key = 'chain/consortium/2026-11-01T00:00:00Z-block-0-100000.rlp.gz';
     const { protocol, host, pathname, searchParams } = new URL(await downloads.createDownloadUrl(key, 900));
     expect({ protocol, host }).toEqual({ protocol: 'https:', host: 'acme-vault.s3.eu-central-1.amazonaws.com' });
@@ -28,7 +28,7 @@ describe('a URL to download an object of the vault by', () => {
     });
   });
 
-  test('leads nowhere out of the network’s part of the bucket', () => {
+  test('cannot point outside the network’s prefix', () => {
     expect(() => downloads.createDownloadUrl('../acme-2/chain/a.rlp', 900)).toThrow(InvalidKey);
   });
 });

@@ -17,7 +17,7 @@ if (binary === undefined) {
     test('downloads one object', () => {});
   });
 } else {
-  describe('a URL to download by, on an S3 server that checks signatures', () => {
+  describe('a download URL, on an S3 server that checks signatures', () => {
     let server: Versitygw;
     let client: S3Client;
     let downloads: Downloads;
@@ -43,13 +43,13 @@ if (binary === undefined) {
       return { status: answer.status, text: await answer.text() };
     };
 
-    test('gives the bytes to whoever has it, also a part of them, and needs no credentials', async () => {
+    test('downloads the object or a range of it without credentials', async () => {
       const url = await downloads.createDownloadUrl(KEY, 900);
       expect(await get(url)).toEqual({ status: 200, text: 'blocks' });
       expect(await get(url, { headers: { range: 'bytes=2-' } })).toEqual({ status: 206, text: 'ocks' });
     });
 
-    test('gives no other object, for no longer, and lets nobody write or delete', async () => {
+    test('cannot be used for another object, for longer, or to write or delete', async () => {
       const url = new URL(await downloads.createDownloadUrl(KEY, 900));
       const elsewhere = new URL(url);
       elsewhere.pathname = elsewhere.pathname.replace(/\.gz$/, '');
@@ -62,7 +62,7 @@ if (binary === undefined) {
       expect(await get(url)).toMatchObject({ text: 'blocks' });
     });
 
-    test('is over when it says', async () => {
+    test('expires at the stated time', async () => {
       const url = await downloads.createDownloadUrl(KEY, 1);
       await setTimeout(2500);
       expect((await get(url)).status).toBe(403);

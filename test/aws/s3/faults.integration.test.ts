@@ -74,14 +74,14 @@ async function refusalOf(work: Promise<unknown>): Promise<VaultUnavailable> {
   return error as VaultUnavailable;
 }
 
-describe('a write whose answer is lost', () => {
-  test('after it took effect is a success, though the retry finds the key taken', async () => {
+describe('a write whose response is lost', () => {
+  test('succeeds if it took effect, though the retry finds the key taken', async () => {
     fake.plan('PutObject', 'drop after');
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
     expect(seen('PutObject')).toHaveLength(2);
   });
 
-  test('before it took effect, while somebody else wrote the same bytes, has not won', async () => {
+  test('has not won if another writer stored the same bytes first', async () => {
     fake.plan('PutObject', 'drop');
     fake.onRequest = ({ operation, key }) => {
       if (operation !== 'PutObject' || fake.memory.objects.has(key)) return;
@@ -101,7 +101,7 @@ describe('a write whose answer is lost', () => {
     expect(stored('y')).toBeUndefined();
   });
 
-  test('while a large object is completed is a success, though the upload is gone', async () => {
+  test('succeeds if a multipart upload was completed, though the upload is gone', async () => {
     fake.plan('CompleteMultipartUpload', 'drop after');
     const written = await createS3Vault(options).writeOnce('big', large());
     expect(written).toMatchObject({ size: 3 * PART });
@@ -110,14 +110,14 @@ describe('a write whose answer is lost', () => {
     expect(seen('AbortMultipartUpload')).toHaveLength(0);
   });
 
-  test('and never took effect leaves neither a large object nor its parts', async () => {
+  test('leaves no object or parts if it never took effect', async () => {
     fake.plan('CompleteMultipartUpload', 'drop', RETRIES);
     await refusalOf(createS3Vault(options).writeOnce('big', large()));
     expect(fake.memory.objects.size).toBe(0);
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('of which we know nothing more, since reading is refused, is not called a success', async () => {
+  test('is not reported as a success if reading it back is denied', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('HeadObject', { status: 403, code: 'AccessDenied' });
     await refusalOf(createS3Vault(options).putOnce('x', hello));
@@ -130,14 +130,14 @@ const sha256 = (bytes: Buffer | undefined): string =>
     .digest('hex');
 
 describe('a server that is busy', () => {
-  test('is asked again', async () => {
+  test('a request to a busy server is retried', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, 2);
     fake.plan('UploadPart', { status: 500, code: 'InternalError' }, 2);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
     expect((await createS3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
   });
 
-  test('for too long is unavailable, and nothing is stored', async () => {
+  test('a server that stays busy is unavailable, and nothing is stored', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, RETRIES);
     expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('later');
     fake.plan('UploadPart', { status: 503, code: 'ServiceUnavailable' }, 3 * RETRIES);
@@ -145,7 +145,7 @@ describe('a server that is busy', () => {
     expect(fake.memory.objects.size + fake.memory.uploads.size).toBe(0);
   });
 
-  test('with a race for the key (409, which the SDK does not retry) is asked again', async () => {
+  test('a write conflict (409), which the SDK does not retry, is retried', async () => {
     const race = { status: 409, code: 'ConditionalRequestConflict' };
     fake.plan('PutObject', race, 2);
     fake.plan('CompleteMultipartUpload', race);
@@ -154,15 +154,15 @@ describe('a server that is busy', () => {
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(false);
   });
 
-  test('with a race for the key that does not end is unavailable', async () => {
+  test('a write conflict that never ends fails as unavailable', async () => {
     fake.plan('PutObject', { status: 409, code: 'ConditionalRequestConflict' }, 10);
     expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('another writer');
     expect(seen('PutObject')).toHaveLength(5);
   });
 });
 
-describe('bytes damaged on the way', () => {
-  test('to S3 are sent again', async () => {
+describe('bytes damaged in transit', () => {
+  test('a damaged upload is sent again', async () => {
     fake.plan('PutObject', 'flip');
     fake.plan('UploadPart', 'flip', 2);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
@@ -170,7 +170,7 @@ describe('bytes damaged on the way', () => {
     expect([stored('x'), sha256(stored('big'))]).toEqual([hello, written.sha256]);
   });
 
-  test('to S3 each time are refused by S3, and nothing is stored', async () => {
+  test('an upload that is damaged every time is refused by S3, and nothing is stored', async () => {
     fake.plan('PutObject', 'flip', 9);
     fake.plan('UploadPart', 'flip', 99);
     const writes = [createS3Vault(options).putOnce('x', hello), createS3Vault(options).writeOnce('big', large())];
@@ -178,7 +178,7 @@ describe('bytes damaged on the way', () => {
     expect(fake.memory.objects.size + fake.memory.uploads.size).toBe(0);
   });
 
-  test('from S3 are read again if nobody has seen them', async () => {
+  test('a damaged download is read again if no bytes were passed on yet', async () => {
     await createS3Vault(options).putOnce('x', hello);
     fake.plan('GetObject', 'flip', 2);
     expect(await createS3Vault(options).get('x')).toEqual(hello);
@@ -186,7 +186,7 @@ describe('bytes damaged on the way', () => {
     expect((await refusalOf(createS3Vault(options).get('x'))).message).toContain('did not arrive completely');
   });
 
-  test('from S3, once given on, are an error of the line and not of what is stored', async () => {
+  test('damage after bytes were passed on is a transfer error, not damage in the vault', async () => {
     const { sha256: digest } = await createS3Vault(options).writeOnce('big', large());
     fake.plan('GetObject', 'flip');
     expect((await refusalOf(all(createS3Vault(options).read('big')))).message).toContain('did not arrive completely');
@@ -195,7 +195,7 @@ describe('bytes damaged on the way', () => {
 });
 
 describe('a stream that breaks', () => {
-  test('is taken up where it broke', async () => {
+  test('a broken download resumes where it stopped', async () => {
     const vault = createS3Vault(options);
     const { sha256: digest } = await vault.writeOnce('big', large());
     fake.plan('GetObject', 'cut', 3);
@@ -209,7 +209,7 @@ describe('a stream that breaks', () => {
     ).not.toContain(undefined);
   });
 
-  test('again and again at the same byte is unavailable, never a short object', async () => {
+  test('a download that keeps breaking at the same byte fails, and never returns a short object', async () => {
     await createS3Vault(options).putOnce('x', Buffer.from('1'));
     fake.plan('GetObject', 'cut', 9);
     expect((await refusalOf(createS3Vault(options).get('x'))).message).toContain('did not arrive completely');
@@ -217,7 +217,7 @@ describe('a stream that breaks', () => {
 });
 
 describe('a large object', () => {
-  test('goes up with at most two parts on their way', async () => {
+  test('uploads at most two parts at a time', async () => {
     let most = 0;
     let now = 0;
     fake.onRequest = async ({ operation }) => {
@@ -231,7 +231,7 @@ describe('a large object', () => {
     expect(most).toBe(2);
   });
 
-  test('is given up at once when its signal aborts while a part is on its way', async () => {
+  test('an abort stops the upload at once, even during a part', async () => {
     fake.plan('UploadPart', 'stall', 2);
     const controller = new AbortController();
     fake.onRequest = ({ operation }) => {
@@ -242,7 +242,7 @@ describe('a large object', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('stops taking from its source when a part is refused', async () => {
+  test('stops reading its source when a part is refused', async () => {
     fake.plan('UploadPart', { status: 403, code: 'AccessDenied' });
     async function* endless(): AsyncGenerator<Uint8Array> {
       yield* large(1);
@@ -251,13 +251,13 @@ describe('a large object', () => {
     expect((await refusalOf(createS3Vault(options).writeOnce('big', endless()))).remedy).toContain('s3:PutObject');
   });
 
-  test('to a key known to be taken is not sent at all', async () => {
+  test('is not uploaded if the key is known to be taken', async () => {
     await createS3Vault(options).putOnce('big', hello);
     await expect(createS3Vault(options).writeOnce('big', large())).rejects.toBeInstanceOf(KeyTaken);
     expect(seen('CreateMultipartUpload')).toHaveLength(0);
   });
 
-  test('left half-sent by a writer that died is swept when it is old enough', async () => {
+  test('an upload abandoned by a dead writer is removed once it is old enough', async () => {
     fake.plan('CompleteMultipartUpload', 'drop', RETRIES);
     fake.plan('AbortMultipartUpload', { status: 403, code: 'AccessDenied' });
     await refusalOf(createS3Vault(options).writeOnce('big', large()));
@@ -276,7 +276,7 @@ describe('a refusal', () => {
     [403, 'RequestTimeTooSkewed', 'clock'],
     [301, 'PermanentRedirect', 'region'],
     [400, 'AuthorizationHeaderMalformed', 'region'],
-  ])('of HTTP %i %s is never "absent", and says what to do', async (status, code, remedy) => {
+  ])('HTTP %i %s is never treated as a missing object, and has a remedy', async (status, code, remedy) => {
     for (const operation of ['GetObject', 'ListObjectsV2', 'PutObject'] as const)
       fake.plan(operation, { status, code }, 9);
     const vault = createS3Vault(options);
@@ -287,14 +287,14 @@ describe('a refusal', () => {
     }
   });
 
-  test('to serve more through all retries asks for patience', async () => {
+  test('throttling through all retries advises trying later', async () => {
     client.destroy();
     client = new S3Client({ ...connection(), forcePathStyle: true, maxAttempts: 1 });
     fake.plan('PutObject', { status: 503, code: 'SlowDown' });
     expect((await refusalOf(createS3Vault({ ...options, client }).putOnce('x', hello))).remedy).toContain('slow down');
   });
 
-  test('because the bucket belongs to somebody else stops every call', async () => {
+  test('a bucket with another owner fails every call', async () => {
     const foreign = { ...options, account: '222222222222' };
     const vault = createS3Vault(foreign);
     const listing = async () => {
@@ -310,7 +310,7 @@ describe('a refusal', () => {
     expect([...fake.memory.objects.keys()]).toEqual(['acme/x']);
   });
 
-  test('by a server that is not there names the network', async () => {
+  test('an unreachable server is reported as a network problem', async () => {
     await fake.stop();
     const refusal = await refusalOf(createS3Vault(options).get('x'));
     expect(refusal.message).toContain('ECONNREFUSED');
@@ -320,7 +320,7 @@ describe('a refusal', () => {
 });
 
 describe('requests', () => {
-  test('all name the account that must own the bucket', async () => {
+  test('every request names the account that must own the bucket', async () => {
     const vault = createS3Vault(options);
     fake.plan('PutObject', 'drop after');
     await vault.putOnce('x', hello);
@@ -335,7 +335,7 @@ describe('requests', () => {
     expect(new Set(fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner']))).toEqual(new Set([OWNER]));
   });
 
-  test('that begin an object carry the lock of its class, its key and its condition', async () => {
+  test('a request that creates an object has its lock, encryption key and write condition', async () => {
     const retainUntil = new Date('2030-01-01T00:00:00Z');
     const kmsKey = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     const lockFor = (key: string) =>

@@ -44,7 +44,7 @@ const stored = (): Buffer | undefined => fake.memory.objects.get('second/a/b+c')
 const seen = (operation: Operation) => fake.log.filter((request) => request.operation === operation);
 
 describe('a large copy', () => {
-  test('is the same object, is begun at a size, and sends none of its bytes', async () => {
+  test('above a size threshold, copies the object server-side without sending its bytes', async () => {
     expect(large().atLeast).toBe(PART);
     expect(await large().copy('a/b+c', digest, never)).toBe(body.length);
     expect(stored()).toEqual(body);
@@ -59,7 +59,7 @@ describe('a large copy', () => {
       .toEqual([0, 0, 0, 0]);
   });
 
-  test('names the owners of both buckets, the object as it was looked at, and a free key', async () => {
+  test('requires both buckets’ owners, an unchanged source and a free destination key', async () => {
     await large().copy('a/b+c', digest, never);
     for (const { headers } of seen('UploadPartCopy')) {
       expect(headers).toMatchObject({
@@ -72,23 +72,23 @@ describe('a large copy', () => {
     expect(seen('CompleteMultipartUpload').map(({ headers }) => headers['if-none-match'])).toEqual(['*']);
   });
 
-  test('in one part names no range', async () => {
+  test('a copy in one part has no byte range', async () => {
     await createS3MultipartCopier(from, to, body.length).copy('a/b+c', digest, never);
     expect(seen('UploadPartCopy').map(({ headers }) => headers['x-amz-copy-source-range'])).toEqual([undefined]);
     expect(stored()).toEqual(body);
   });
 
-  test('of other bytes than those cited is not made, and leaves nothing', async () => {
+  test('is refused, leaving nothing, if the source differs from the manifest', async () => {
     expect(await large().copy('a/b+c', '0'.repeat(64), never)).toBeUndefined();
     expect(stored()).toBeUndefined();
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('of an object that is not there says so', async () => {
+  test('reports a missing source', async () => {
     await expect(large().copy('none', undefined, never)).rejects.toBeInstanceOf(NoSuchKey);
   });
 
-  test('of an object that retention removes meanwhile says so, and leaves nothing', async () => {
+  test('reports a source that retention removes meanwhile, and leaves nothing', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') fake.memory.objects.delete('first/a/b+c');
     };
@@ -96,7 +96,7 @@ describe('a large copy', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('of an object that is replaced while it is copied is not made', async () => {
+  test('is refused if the source is replaced during the copy', async () => {
     const other = Buffer.from(body);
     other[0] = 255;
     fake.onRequest = ({ operation }) => {
@@ -108,7 +108,7 @@ describe('a large copy', () => {
     expect(stored()).toBeUndefined();
   });
 
-  test('that S3 made of other bytes than were read is refused by their checksum', async () => {
+  test('is refused by checksum if S3 copied other bytes than were read', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation !== 'CompleteMultipartUpload') return;
       for (const { parts } of fake.memory.uploads.values()) parts.set(1, Buffer.alloc(PART));
@@ -117,13 +117,13 @@ describe('a large copy', () => {
     expect(stored()).toBeUndefined();
   });
 
-  test('under a key that is taken leaves what was there', async () => {
+  test('leaves an existing destination object unchanged', async () => {
     await createS3Vault(to).putOnce('a/b+c', Buffer.from('there'));
     await expect(large().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(KeyTaken);
     expect(stored()).toEqual(Buffer.from('there'));
   });
 
-  test('that loses a race for the key leaves what was there', async () => {
+  test('leaves the winner’s object unchanged after losing a race', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation !== 'CompleteMultipartUpload') return;
       fake.memory.objects.set('second/a/b+c', { body: Buffer.from('theirs'), metadata: {}, modified: new Date() });
@@ -133,12 +133,12 @@ describe('a large copy', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('whose last answer is lost is a success', async () => {
+  test('succeeds even if its last response is lost', async () => {
     fake.plan('CompleteMultipartUpload', 'drop after');
     expect(await large().copy('a/b+c', digest, never)).toBe(body.length);
   });
 
-  test('ends with the reason of its signal, and leaves nothing', async () => {
+  test('an abort ends it with the abort reason, and leaves nothing', async () => {
     const ending = new AbortController();
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') ending.abort(new Error('interrupted'));

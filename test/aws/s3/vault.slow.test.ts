@@ -77,7 +77,7 @@ if (binary === undefined) {
       await expect(free).rejects.toMatchObject({ name: 'NoSuchObjectLockConfiguration' });
     });
 
-    test('has S3 attest the digest of a small object and the checksum of a whole large one', async () => {
+    test('S3 confirms the digest of a small object and the checksum of a large one', async () => {
       const vault = createS3Vault(options);
       await vault.putOnce('attested/small', Buffer.from('hello'));
       await vault.writeOnce('attested/large', large());
@@ -92,7 +92,7 @@ if (binary === undefined) {
       await expect(client.send(new PutObjectCommand(request))).rejects.toMatchObject({ name: 'BadDigest' });
     });
 
-    test('of 20 writers with connections of their own lets exactly one win', async () => {
+    test('exactly one of 20 writers on separate connections wins', async () => {
       const clients = Array.from({ length: 20 }, () => createS3Client(server));
       const won = await Promise.all(
         clients.map((each, index) => createS3Vault({ ...options, client: each }).putOnce('race', Buffer.from([index]))),
@@ -102,7 +102,7 @@ if (binary === undefined) {
       expect(await createS3Vault(options).get('race')).toEqual(Buffer.from([won.indexOf(true)]));
     });
 
-    test('of another account gets nothing and gives nothing', async () => {
+    test('another account’s bucket can be neither written nor read', async () => {
       const vault = createS3Vault({ ...options, account: '222222222222' });
       const works = [
         () => vault.get('race'),
@@ -115,7 +115,7 @@ if (binary === undefined) {
       expect(await createS3Vault(options).stat('foreign')).toBeUndefined();
     });
 
-    test('that does not exist is unavailable, not empty', async () => {
+    test('a missing bucket is unavailable, not empty', async () => {
       const vault = createS3Vault({ client, bucket: 'no-such-bucket' });
       const listing = async () => {
         for await (const { key } of vault.list('')) expect(key).toBeUndefined();

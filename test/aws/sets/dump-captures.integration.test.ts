@@ -93,13 +93,13 @@ describe('starting a dump', () => {
     });
   });
 
-  test('of another attempt is another task', async () => {
+  test('another attempt starts another task', async () => {
     await captures().start(order);
     await captures().start({ ...order, fence: 2 } as CaptureOrder);
     expect(ecs.tasks()).toHaveLength(2);
   });
 
-  test('finds the task again when the answer is lost', async () => {
+  test('finds the task again when the response is lost', async () => {
     ecs.plan('RunTask', 'lost');
     const handle = await captures().start(order);
     expect(ecs.calls).toEqual(['RunTask', 'RunTask']);
@@ -108,7 +108,7 @@ describe('starting a dump', () => {
   });
 
   test.each(['RESOURCE:CPU', 'Capacity is unavailable at this time. Please try again later'])(
-    'waits for room when ECS says %s, and gives up by name',
+    'waits for capacity when ECS says %s, and then fails with a named error',
     async (failure) => {
       ecs.plan('RunTask', { failure }, 2);
       await captures().start(order);
@@ -123,7 +123,7 @@ describe('starting a dump', () => {
     },
   );
 
-  test('over the quota of vCPUs waits, and says what to ask for', async () => {
+  test('waits when over the vCPU quota, and says which quota to raise', async () => {
     const error = 'ClientException';
     ecs.plan(
       'RunTask',
@@ -136,7 +136,7 @@ describe('starting a dump', () => {
     });
   });
 
-  test('does not wait where no waiting helps', async () => {
+  test('fails at once on a permanent error', async () => {
     ecs.plan('RunTask', { failure: 'AGENT' });
     await expect(captures().start(order)).rejects.toMatchObject({ name: 'DumpTaskRefused' });
     ecs.plan('RunTask', { error: 'AccessDeniedException' });
@@ -144,14 +144,14 @@ describe('starting a dump', () => {
     expect(pauses).toEqual([]);
   });
 
-  test('after the stack was deployed anew refuses to start a second task for one attempt', async () => {
+  test('refuses to start a second task for one attempt after a redeployment', async () => {
     await captures().start(order);
     const started = captures(`${place.taskDefinition}1`).start(order);
     await expect(started).rejects.toMatchObject({ message: expect.stringContaining('ConflictException') });
     expect(ecs.tasks()).toHaveLength(1);
   });
 
-  test('outlasts a throttled call, and names the service when throttling lasts', async () => {
+  test('retries a throttled call, and names the service if throttling lasts', async () => {
     ecs.plan('RunTask', { error: 'ThrottlingException' });
     await captures().start(order);
     ecs.plan('RunTask', { error: 'ThrottlingException' }, 3);
@@ -164,14 +164,14 @@ describe('waiting for a dump', () => {
   const poll = async (given?: string) => captures().poll(given ?? (await handle()), 0);
   const stopped = { lastStatus: 'STOPPED', stopCode: 'EssentialContainerExited', stoppedReason: 'OutOfMemoryError' };
 
-  test('shows how far it is, by the newest heartbeat', async () => {
+  test('shows progress from the newest heartbeat', async () => {
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 0 } });
     await writeHeartbeat(vault, of, 1, new Date(), 5);
     await writeHeartbeat(vault, of, 2, new Date(), 700);
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 700 } });
   });
 
-  test('looks less often the longer it takes', async () => {
+  test('polls less often the longer the dump takes', async () => {
     const given = await handle();
     expect(await poll(given)).toMatchObject({ lookAgainSeconds: 15 });
     minutes = 10;
@@ -203,13 +203,13 @@ describe('waiting for a dump', () => {
     [{ ...stopped, containers: [{ exitCode: 0 }] }, 'DumpTaskStopped', 'exit code 0'],
     [{ ...stopped, stoppedReason: 'Capacity is unavailable at this time' }, 'NoTaskCapacity', 'no capacity'],
     [{ lastStatus: 'HIBERNATING' }, 'DumpTaskUnknown', 'HIBERNATING'],
-  ])('of a task that is %j fails as %s', async (taskState, name, message) => {
+  ])('a task that is %j fails as %s', async (taskState, name, message) => {
     const given = await handle();
     ecs.say(taskState);
     await expect(poll(given)).rejects.toMatchObject({ name, message: expect.stringContaining(message) });
   });
 
-  test('of a task that nobody knows is a failure, not patience', async () => {
+  test('an unknown task is a failure, and is not waited for', async () => {
     const given = (await handle()).replace('task/dumps/0', 'task/dumps/9');
     // ECS may take so long to know a task that it has started.
     minutes = 4;
@@ -218,7 +218,7 @@ describe('waiting for a dump', () => {
     await expect(poll(given)).rejects.toMatchObject({ name: 'DumpTaskUnknown', kind: 'unknown' });
   });
 
-  test('gives a task up that is silent for 15 minutes, from its start or from its last heartbeat', async () => {
+  test('gives up on a task after 15 minutes without a heartbeat', async () => {
     const given = await handle();
     minutes = 14;
     await poll(given);
@@ -234,7 +234,7 @@ describe('waiting for a dump', () => {
     await expect(poll(given)).rejects.toMatchObject({ message: expect.stringContaining('no sign of life for 1') });
   });
 
-  test('outlasts a throttled call', async () => {
+  test('retries a throttled call', async () => {
     const given = await handle();
     ecs.plan('DescribeTasks', { error: 'ThrottlingException' }, 2);
     expect(await poll(given)).toMatchObject({ ended: false });
@@ -244,7 +244,7 @@ describe('waiting for a dump', () => {
 describe('finishing a dump', () => {
   const finish = async () => captures().finish(await captures().start(order));
 
-  test('without a result, or without what the result names, is a failure', async () => {
+  test('fails if the result, or a file that it names, is missing', async () => {
     await expect(finish()).rejects.toThrow('left no result');
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await expect(finish()).rejects.toThrow('not in the vault');
@@ -252,7 +252,7 @@ describe('finishing a dump', () => {
     await expect(finish()).rejects.toThrow('with 4 bytes');
   });
 
-  test('refuses a result that names what is not its own', async () => {
+  test('refuses a result that names another task’s files', async () => {
     await writeDumpResult(vault, of, { status: 'captured', captured: captured(`${order.prefix}validator-app.dump`) });
     await expect(finish()).rejects.toThrow('not its own');
   });
@@ -265,7 +265,7 @@ describe('finishing a dump', () => {
     await expect(finish()).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('refuses a handle that no start gave', async () => {
+  test('refuses a handle that did not come from a start', async () => {
     const ends = combineCaptureTrackers({
       dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }),
     });

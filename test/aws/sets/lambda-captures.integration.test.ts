@@ -70,7 +70,7 @@ const captures = () => {
   return createCaptureDispatcher({ ends, findSource: (_, component) => sources[component] });
 };
 
-describe('captures in a Lambda', () => {
+describe('backing up a component in a Lambda', () => {
   test('finish within the start step, and pass their result on in the handle', async () => {
     const handle = await captures().start(order('identities'));
     const later = combineCaptureTrackers(ends);
@@ -83,7 +83,7 @@ describe('captures in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('leave nothing secret in the handle, and bind what is stored to its place', async () => {
+  test('leaves no secret in the handle, and binds the stored file to its location', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -95,7 +95,7 @@ describe('captures in a Lambda', () => {
     });
   });
 
-  test('that are started again are taken again, beside what the first start may have stored', async () => {
+  test('a repeated start fetches again, and keeps what the first start stored', async () => {
     const keys: unknown[] = [];
     for (let n = 0; n < 3; n++) {
       const handle = await captures().start(order('identities'));
@@ -116,7 +116,7 @@ describe('captures in a Lambda', () => {
     await expect(source.start?.(order('identities'))).rejects.toMatchObject({ name: 'KmsUnavailable' });
   });
 
-  test('refuse a database by name, and say what to do instead', async () => {
+  test('refuses a database, and says what to do instead', async () => {
     await expect(captures().start(order('participant'))).rejects.toMatchObject({
       name: 'NotInLambda',
       message: expect.stringContaining('postgres://db/participant'),
@@ -124,7 +124,7 @@ describe('captures in a Lambda', () => {
     });
   });
 
-  test('refuse a handle that no start has given', async () => {
+  test('refuses a handle that did not come from a start', async () => {
     await expect(combineCaptureTrackers(ends).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
@@ -149,7 +149,7 @@ describe('a deployed source', () => {
     place: undefined,
   });
 
-  test('of identities is their endpoint, and can be taken', () => {
+  test('the source of identities is their endpoint, and can be backed up', () => {
     const source = { identities: { url: 'https://validator.example.com/api/validator/', auth } };
     expect(createCaptureSourceByKind(source, reach())).toEqual({
       kind: 'identities',

@@ -42,7 +42,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, stored.versionId)).toEqual([CANDIDATE]);
   });
 
-  test('a repeated call for the same file adds no version; one that has fetched again cites its own', async () => {
+  test('a repeated call for the same file adds no version, and a new fetch gets its own', async () => {
     const fake = fakeWith();
     const first = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     expect(await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact)).toEqual(first);
@@ -54,7 +54,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, first.versionId)).toEqual([]);
   });
 
-  test('each run and attempt stores a version of its own, so that A, B, A is seen as three', async () => {
+  test('each attempt stores its own version, so that A, B, A gives three', async () => {
     const fake = fakeWith();
     const ids = new Set<string>();
     for (const [fence, bytes] of [body, Buffer.from('B'), body].entries()) {
@@ -73,7 +73,7 @@ describe('storeCandidateSecretVersion', () => {
     for (const id of ids) expect(id).toMatch(/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
   });
 
-  test('identities over 64 KiB even when packed leave a pointer to the vault', async () => {
+  test('identities over 64 KiB after compression are stored as a pointer to the vault', async () => {
     const fake = fakeWith();
     const incompressible = randomBytes(60_000);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, incompressible, artifact);

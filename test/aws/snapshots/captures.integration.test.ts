@@ -75,7 +75,7 @@ describe('a snapshot', () => {
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
 
-  test('is asked for by its name with the proof of its order, polled, and cited by a reference in the vault', async () => {
+  test('is requested by name with evidence of its order, polled, and referenced in the vault', async () => {
     const captured = await taken();
     expect(created()).toMatchObject([
       { params: { DBSnapshotIdentifier: ID, DBInstanceIdentifier: 'ledger', Tags: TAGS } },
@@ -97,7 +97,7 @@ describe('a snapshot', () => {
     });
   });
 
-  test('of a cluster is the cluster’s, with the class of its writer', async () => {
+  test('a cluster gets a cluster snapshot, which records its writer’s instance class', async () => {
     rds.addCluster('aurora', { DBClusterMembers: [{ DBInstanceIdentifier: 'aurora-2', IsClusterWriter: true }] });
     rds.addInstance('aurora-2', { DBClusterIdentifier: 'aurora', DBInstanceClass: 'db.r7g.xlarge' });
     const { artifacts } = await taken({ kind: 'cluster', id: 'aurora' });
@@ -106,7 +106,7 @@ describe('a snapshot', () => {
     expect(created()).toMatchObject([{ action: 'CreateDBClusterSnapshot' }]);
   });
 
-  test('of a cluster has at most 63 characters in its name, and is found, watched and removed by its tags', async () => {
+  test('a cluster snapshot’s name has at most 63 characters, and it is found and removed by its tags', async () => {
     rds.addCluster('aurora');
     const long = { ...order, network: NetworkName.parse('my-network'), node: NodeName.parse('my-synchronizer-node-1') };
     const cluster = createRdsSource({ kind: 'cluster', id: 'aurora' }, reach());
@@ -125,7 +125,7 @@ describe('a snapshot', () => {
     expect(rds.state.clusterSnapshots.size).toBe(0);
   });
 
-  test('is asked for once, whichever answer is lost; a repeated start and a repeated finish change nothing', async () => {
+  test('is requested only once despite lost responses, and repeating start or finish changes nothing', async () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && created().length === 1 ? 'answer lost' : undefined));
     await expect(start()).rejects.toMatchObject({ name: 'RdsUnavailable' });
     pass(5);
@@ -138,7 +138,7 @@ describe('a snapshot', () => {
     expect(created()).toHaveLength(1);
   });
 
-  test('of the same name is adopted only with the same source, attempt and predecessors', async () => {
+  test('an existing snapshot of the same name is reused only if source, attempt and predecessors match', async () => {
     const foreign = async (source: string, tags: typeof TAGS) => {
       rds.state.snapshots.clear();
       rds.addInstance('other');
@@ -171,13 +171,13 @@ describe('a source', () => {
     ['deleting', 'SourceUnusable'],
     ['inaccessible-encryption-credentials-recoverable', 'SourceUnusable'],
     ['on-holiday', 'UnknownStatus'],
-  ])('that is %s ends in %s, and its state is named', async (status, name) => {
+  ])('a database that is %s fails with %s, and its state is reported', async (status, name) => {
     rds.addInstance('ledger', {}, holdStatus(status));
     await refused(name, status);
     expect(created()).toHaveLength(0);
   });
 
-  test('that becomes busy after it was looked at is waited for; with its storage being optimised it is taken', async () => {
+  test('a database that becomes busy is waited for, and one that optimizes storage is snapshotted', async () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' ? { code: 'InvalidDBInstanceState' } : undefined));
     await refused('DatabaseBusy', 'ledger');
     rds.onCall(() => undefined);
@@ -185,7 +185,7 @@ describe('a source', () => {
     await expect(start()).resolves.toContain(ID);
   });
 
-  test('that is a replica, of another kind, or not there is refused before anything is asked for', async () => {
+  test('a replica, a wrong kind or a missing database is refused before any snapshot request', async () => {
     rds.addInstance('replica', { ReadReplicaSourceDBInstanceIdentifier: 'ledger' });
     rds.addInstance('member', { DBClusterIdentifier: 'aurora' });
     rds.addCluster('aurora');
@@ -199,7 +199,7 @@ describe('a source', () => {
     expect(created()).toHaveLength(0);
   });
 
-  test('under the default key is refused where its snapshots are to be copied, and a disabled key is named', async () => {
+  test('the default key is refused if snapshots must be copied, and a disabled key is reported', async () => {
     const { KmsKeyId = '' } = rds.state.instances.get('ledger')?.shape ?? {};
     const address = { kind: 'instance', id: 'ledger' } as const;
     await expect(start(address, { isDefaultKey: async (key) => key === KmsKeyId })).rejects.toThrow('default key');
@@ -207,7 +207,7 @@ describe('a source', () => {
     await refused('SourceUnusable', 'cannot use the KMS key', address);
   });
 
-  test('whose quota is reached, or who is throttled, says so; what cannot heal is not called throttled', async () => {
+  test('quota and throttling errors are reported as such, and permanent errors are not', async () => {
     rds.state.quota = 0;
     await refused('SourceUnusable', 'no more snapshots');
     for (const [code, name] of [
@@ -229,7 +229,7 @@ describe('a poll', () => {
     ['failed', 'SnapshotFailed'],
     ['deleting', 'SnapshotFailed'],
     ['paused', 'UnknownStatus'],
-  ])('of a snapshot that is %s ends in %s', async (status, name) => {
+  ])('polling a snapshot that is %s fails with %s', async (status, name) => {
     rds.state.course = () => holdStatusThen(30, 'creating', holdStatus(status));
     const handle = await start();
     await expect(ends().poll(handle, 0)).resolves.toMatchObject({ ended: false, lookAgainSeconds: 15 });
@@ -238,7 +238,7 @@ describe('a poll', () => {
     await expect(ends().finish(handle)).rejects.toMatchObject({ name });
   });
 
-  test('of a snapshot that RDS does not list yet goes on', async () => {
+  test('polling continues while RDS does not list the snapshot yet', async () => {
     const handle = await start();
     const own = rds.state.snapshots.get(ID);
     rds.state.snapshots.delete(ID);
@@ -249,7 +249,7 @@ describe('a poll', () => {
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
 
-  test('of a snapshot that somebody deleted, or put another in its place, is no success', async () => {
+  test('polling fails if the snapshot was deleted or replaced', async () => {
     const handle = await start();
     pass(120);
     const own = rds.state.snapshots.get(ID);
@@ -288,7 +288,7 @@ describe('evidence that an earlier snapshot came first', () => {
     return EndReceipt.parse({ ...half, ...captured });
   }
 
-  test('is its snapshot, described as available now', async () => {
+  test('the evidence is the earlier snapshot, described as available now', async () => {
     const receipt = await predecessor();
     await expect(ends().attest(receipt)).resolves.toBeUndefined();
     expect(rds.log.at(-1)).toMatchObject({ action: 'DescribeDBSnapshots', params: { DBSnapshotIdentifier: ID } });
@@ -298,13 +298,13 @@ describe('evidence that an earlier snapshot came first', () => {
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in a status that nobody knows', () => turned('napping')],
-  ])('is not one that is %s', async (_, damage) => {
+  ])('a snapshot that is %s is no evidence', async (_, damage) => {
     const receipt = await predecessor();
     damage();
     await expect(ends().attest(receipt)).rejects.toBeInstanceOf(PredecessorNotEnded);
   });
 
-  test('is not what another reference cites', async () => {
+  test('a snapshot from another reference is no evidence', async () => {
     const receipt = await predecessor();
     const key = `${order.prefix}participant.snapshot.json`;
     const { value } = (await readDocument(vault, key, SnapshotReference)) ?? {};

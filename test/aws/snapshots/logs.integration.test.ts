@@ -38,7 +38,7 @@ function remove(kind: 'instance' | 'cluster', id: string, resource: string): voi
 }
 
 describe.each(SOURCES)('the log of an %s', (kind, id) => {
-  test('reaches from its creation to some minutes ago, and no further than it is kept', async () => {
+  test('reaches from creation to a few minutes ago, within its retention period', async () => {
     const born = time;
     time += 3 * DAY;
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({
@@ -49,7 +49,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
-  test('brings a deleted one back, of several with its name the newest', async () => {
+  test('restores a deleted database, the newest of several with that name', async () => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-back`, place);
     time += DAY;
     remove(kind, id, 'db-old');
@@ -63,7 +63,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect((await runRestoreSteps({ ...target, log }, place)).steps.at(-1)).toBe('done');
   });
 
-  test('is missed by name where there is none', async () => {
+  test('a missing log is a named error', async () => {
     const gone = { name: 'SourceUnusable', message: expect.stringContaining('no retained log') };
     await expect(createRestoreWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
     if (kind === 'instance') rds.addInstance(id, { BackupRetentionPeriod: 0 });

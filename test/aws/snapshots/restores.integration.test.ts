@@ -85,7 +85,7 @@ describe('a restore', () => {
     ]);
   });
 
-  test('of an Aurora cluster adds an instance of the old writer’s class, without which nobody could reach it', async () => {
+  test('an Aurora cluster gets an instance of the old writer’s class, so that it is reachable', async () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
     const { steps, step } = await runRestoreSteps(cluster, place);
     // RDS takes instances only into a cluster that is available.
@@ -120,7 +120,7 @@ describe('a restore', () => {
     expect(asked('CreateDBInstance')).toEqual([]);
   });
 
-  test('of a Multi-AZ cluster gets no public address, from a snapshot or to a point in time', async () => {
+  test('a Multi-AZ cluster gets no public address, from a snapshot or a point in time', async () => {
     const cluster = await target({ kind: 'cluster', id: 'multi-az' });
     const log = { source: 'multi-az', to: Instant.parse(new Date(time).toISOString()) };
     await runRestoreSteps(cluster, place);
@@ -133,17 +133,20 @@ describe('a restore', () => {
     ['instance', 'ledger', 'RestoreDBInstanceFromDBSnapshot'],
     ['cluster', 'aurora', 'RestoreDBClusterFromSnapshot'],
     ['cluster', 'aurora', 'CreateDBInstance'],
-  ] as const)('of %s %s whose answer to %s is lost goes on with its own', async (kind, id, action) => {
-    const own = await target({ kind, id });
-    rds.onCall((call) => (call.action === action && asked(action).length === 1 ? 'answer lost' : undefined));
-    await expect(runRestoreSteps(own, place)).rejects.toMatchObject({ name: 'RdsUnavailable' });
-    expect((await runRestoreSteps(own, place)).steps.at(-1)).toBe('done');
-    // The call that is repeated before anybody has looked finds its own name, too.
-    await createSnapshotRestorer(place.client).restore(own, buildRestoreTags(MANIFEST, own));
-    expect(rds.state.instances.size + rds.state.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
-  });
+  ] as const)(
+    'restoring %s %s continues with its own resources if the response to %s is lost',
+    async (kind, id, action) => {
+      const own = await target({ kind, id });
+      rds.onCall((call) => (call.action === action && asked(action).length === 1 ? 'answer lost' : undefined));
+      await expect(runRestoreSteps(own, place)).rejects.toMatchObject({ name: 'RdsUnavailable' });
+      expect((await runRestoreSteps(own, place)).steps.at(-1)).toBe('done');
+      // The call that is repeated before anybody has looked finds its own name, too.
+      await createSnapshotRestorer(place.client).restore(own, buildRestoreTags(MANIFEST, own));
+      expect(rds.state.instances.size + rds.state.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
+    },
+  );
 
-  test.each(['ledger', 'aurora', 'multi-az'])('beside %s stops where something else has the name', async (id) => {
+  test.each(['ledger', 'aurora', 'multi-az'])('restoring %s stops if something else has the new name', async (id) => {
     const kind = id === 'ledger' ? 'instance' : 'cluster';
     const own = await target({ kind, id });
     if (kind === 'instance') rds.addInstance(own.beside);
@@ -151,7 +154,7 @@ describe('a restore', () => {
     expect((await runRestoreSteps(own, place)).steps).toEqual(['taken']);
   });
 
-  test('asks for nothing but what it makes and looks at', async () => {
+  test('makes no requests beyond what it creates and describes', async () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
     rds.log.length = 0;
     await runRestoreSteps(cluster, place);
@@ -168,7 +171,7 @@ describe('a snapshot that is to be restored', () => {
   test.each([
     ['instance', 'ledger'],
     ['cluster', 'aurora'],
-  ] as const)('of %s %s is known by its tags, and missed when it is gone', async (kind, id) => {
+  ] as const)('a snapshot of %s %s is found by its tags, and reported when it is gone', async (kind, id) => {
     const own = await target({ kind, id });
     const copies = createSnapshotRestorer(place.client);
     const found = await copies.snapshot(own);
@@ -182,7 +185,7 @@ describe('a snapshot that is to be restored', () => {
     });
   });
 
-  test('that is not available, or whose key is disabled, is refused by RDS’s own code', async () => {
+  test('an unavailable snapshot or a disabled key fails with RDS’s own error code', async () => {
     const own = await target({ kind: 'instance', id: 'ledger' });
     const copies = createSnapshotRestorer(place.client);
     rds.state.disabledKeys.add(own.snapshot.kmsKey ?? '');
@@ -230,7 +233,7 @@ describe('storage, tags and log exports', () => {
       { StorageType: 'io2', Iops: '9000' },
     ],
   ] as const)(
-    'of one %s with %j come back from its snapshot and its log, after it was deleted',
+    'the settings of a deleted %s with %j are restored from its snapshot and its log',
     async (kind, fields, storage) => {
       (kind === 'cluster' ? rds.addCluster : rds.addInstance)('owned', { ...OWNED, ...fields });
       const fromSet = await target({ kind, id: 'owned' });
@@ -260,7 +263,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('what no request can hold is named: a cluster’s throughput, and tags beyond the limit of RDS', async () => {
+  test('reports what cannot be restored: a cluster’s throughput, and tags beyond the limit of RDS', async () => {
     const TagList = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n + 10}`, Value: '' }));
     const storage = { StorageType: 'gp3', Iops: 12_000, StorageThroughput: 750, AllocatedStorage: 500 };
     rds.addCluster('full', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', TagList, ...storage });

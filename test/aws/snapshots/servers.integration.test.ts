@@ -48,7 +48,7 @@ const capture = (sources: readonly RdsSource[], between: (progress: string) => P
 const created = () => rds.log.filter(({ action }) => action.startsWith('Create')).map(({ at }) => at.getTime());
 
 describe('servers whose writers are stopped', () => {
-  test('are captured side by side, and the answer comes when all snapshots are available', async () => {
+  test('are snapshotted in parallel, and the call returns when all snapshots are available', async () => {
     const messages: string[] = [];
     const captured = await capture([ledger, aurora], async (progress) => void messages.push(progress));
     expect(created()).toEqual([Date.parse('2026-11-01T00:00:00Z'), Date.parse('2026-11-01T00:00:00Z')]);
@@ -62,13 +62,13 @@ describe('servers whose writers are stopped', () => {
     ]);
   });
 
-  test.each([1, 2, 3, 4, 5, 6])('have one snapshot each, although RDS does not answer call %i', async (silent) => {
+  test.each([1, 2, 3, 4, 5, 6])('get one snapshot each, even if RDS does not answer call %i', async (silent) => {
     rds.onCall(() => (rds.log.length === silent ? 'answer lost' : undefined));
     expect(await capture([ledger])).toHaveLength(1);
     expect(rds.state.snapshots.size).toBe(1);
   });
 
-  test('are not waited for once something writes', async () => {
+  test('waiting for snapshots stops as soon as something writes', async () => {
     const written = capture([ledger], async () => {
       throw new NotQuiet('participant', '1 rows were changed');
     });
@@ -85,7 +85,7 @@ describe('servers whose writers are stopped', () => {
     expect(time).toBe(Date.parse('2026-11-01T00:31:00Z'));
   });
 
-  test('are given up if RDS fails to make a snapshot', async () => {
+  test('the backup fails if RDS cannot make a snapshot', async () => {
     rds.state.course = () => holdStatus('failed');
     await expect(capture([ledger])).rejects.toMatchObject({ name: 'SnapshotFailed' });
   });

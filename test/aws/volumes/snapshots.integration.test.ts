@@ -39,7 +39,7 @@ function fixture() {
 }
 
 describe('snapshots of EBS volumes', () => {
-  test('those of one instance are requested by one call, which leaves its other volumes out', async () => {
+  test('volumes of one instance are snapshotted in one call, which excludes its other volumes', async () => {
     const { ec2, begun, cut, creations } = fixture();
     const snapshots = await cut([PARTICIPANT, SEQUENCER]);
     expect(creations()).toEqual(['CreateSnapshots']);
@@ -47,14 +47,14 @@ describe('snapshots of EBS volumes', () => {
     expect([...snapshots.values()]).toEqual(begun);
   });
 
-  test('those of several instances are requested each', async () => {
+  test('volumes of several instances get one call per instance', async () => {
     const { ec2, cut, creations } = fixture();
     ec2.volumes.set(SEQUENCER, { instance: 'i-00000002', device: '/dev/sdf' });
     expect([...(await cut([PARTICIPANT, SEQUENCER])).keys()]).toEqual([PARTICIPANT, SEQUENCER]);
     expect(creations()).toEqual(['CreateSnapshot', 'CreateSnapshot']);
   });
 
-  test('a volume that was attached in between loses its snapshot again', async () => {
+  test('the snapshot of a volume that was attached meanwhile is deleted again', async () => {
     const { ec2, cut } = fixture();
     ec2.refuse = (action) => {
       if (action === 'CreateSnapshots') ec2.volumes.set('vol-0000000d', { instance: 'i-00000001', device: '/dev/sdi' });
@@ -107,7 +107,7 @@ describe('snapshots of EBS volumes', () => {
   });
 
   test.each(['RequestLimitExceeded', 'SnapshotCreationPerVolumeRateExceeded'])(
-    'after %s AWS is asked again, but not forever',
+    'retries after %s, but not forever',
     async (code) => {
       const { ec2, cut, pauses } = fixture();
       let times = 2;
@@ -137,7 +137,7 @@ describe('snapshots of EBS volumes', () => {
     expect(pauses).toHaveLength(6);
   });
 
-  test('whoever waits for one stops with the run', async () => {
+  test('waiting for a snapshot stops when the run is aborted', async () => {
     const { ec2, cut } = fixture();
     ec2.course = [{ status: 'pending' }];
     const run = new AbortController();
@@ -147,8 +147,8 @@ describe('snapshots of EBS volumes', () => {
   });
 });
 
-describe('the janitor of EBS snapshots', () => {
-  test('sees those of one node alone, and whether a volume can be made from them', async () => {
+describe('cleanup of EBS snapshots', () => {
+  test('lists only one node’s snapshots, and whether each is usable', async () => {
     const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     ec2.course = [{ status: 'error' }];
@@ -162,7 +162,7 @@ describe('the janitor of EBS snapshots', () => {
     expect(await createEbsJanitor('other', reach).list('node-1')).toEqual([]);
   });
 
-  test('deletes one, or says that an AMI needs it', async () => {
+  test('deletes a snapshot, or says that an AMI needs it', async () => {
     const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     const janitor = createEbsJanitor('acme', reach);
@@ -179,7 +179,7 @@ describe('the janitor of EBS snapshots', () => {
   });
 });
 
-describe('a volume on EC2 is looked at before the writers stop', () => {
+describe('checking an EC2 volume before the writers stop', () => {
   const look = (ec2: ReturnType<typeof createFakeEc2>, ebs: string) =>
     createEbsSnapshotOperations((region) => createEc2Deps(region, ec2.config)).look({
       ebs,
@@ -187,29 +187,29 @@ describe('a volume on EC2 is looked at before the writers stop', () => {
       readyWithin: 60,
     });
 
-  test('and is fine', async () => {
+  test('passes an attached volume', async () => {
     const { ec2 } = fixture();
     await look(ec2, PARTICIPANT);
     expect(ec2.snapshots.size).toBe(0);
   });
 
-  test('and does not exist', async () => {
+  test('refuses a volume that does not exist', async () => {
     await expect(look(fixture().ec2, 'vol-12345678')).rejects.toThrow(/vol-12345678' does not exist/);
   });
 
-  test('and is attached nowhere, as the old one after a restore', async () => {
+  test('refuses a detached volume, such as the old one after a restore', async () => {
     const { ec2 } = fixture();
     ec2.volumes.set(PARTICIPANT, {});
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'VolumeDetached' });
   });
 
-  test('and may not be captured by this user', async () => {
+  test('refuses a volume that this user may not snapshot', async () => {
     const { ec2 } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? 'UnauthorizedOperation' : undefined);
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'Ec2Refused' });
   });
 
-  test('and is the one from which its instance boots', async () => {
+  test('reports an instance’s boot volume', async () => {
     const { ec2 } = fixture();
     ec2.boot = PARTICIPANT;
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'BootVolume' });

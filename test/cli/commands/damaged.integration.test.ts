@@ -81,7 +81,7 @@ describe('one damaged byte', () => {
     expect(findings).toContainEqual(expect.objectContaining({ check: 'disk', level: 'ok' }));
   });
 
-  test('keeps plan from nothing but retention, which it says', async () => {
+  test('plan still works except for retention, and says so', async () => {
     await damage(getManifestKey('toy-1', 3));
     await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('plan');

@@ -69,7 +69,7 @@ async function complaints(env: Readonly<Record<string, string>> = {}) {
 }
 
 describe('doctor', () => {
-  test('finds nothing wrong with a chain whose nodes agree, and says on what', async () => {
+  test('passes a chain whose nodes agree, and shows the agreed block', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -83,7 +83,7 @@ describe('doctor', () => {
     );
   });
 
-  test('says how far back a pruned monitor reaches, and whether that is enough', async () => {
+  test('says how far back a pruned monitor node reaches, and whether that is enough', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -137,7 +137,7 @@ describe('doctor', () => {
     ['that is no genesis', '[]', 'is not a genesis'],
     ['of another client', '{"config":{"raft":true,"ibft2":{}}}', 'is for besu (config.ibft2)'],
     ['of another network', '{"config":{},"gasLimit":"0x1234567"}', 'belongs to another network: gasLimit'],
-  ])('ends with 2 for a genesis file %s', async (_, text, what) => {
+  ])('exits with 2 for a genesis file %s', async (_, text, what) => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url], 'restore: { genesis: ./genesis.json }');
@@ -145,7 +145,7 @@ describe('doctor', () => {
     expect(await complaints()).toMatchObject({ exit: 2, problems: expect.stringContaining(what) });
   });
 
-  test('counts one node with two addresses once, and says so, also where the addresses are secrets', async () => {
+  test('counts one node with two addresses once and says so, even if the addresses are secrets', async () => {
     const monitor = await node();
     const one = await node();
     const twin = `${one.url.replace('127.0.0.1', 'LOCALHOST')}/`;
@@ -161,7 +161,7 @@ describe('doctor', () => {
   });
 });
 
-describe('a node that asks who calls', () => {
+describe('a node that requires authentication', () => {
   /** Stands before a node, and lets through who sends this header. */
   const guarded = async (to: string, wanted: string) =>
     serve(async (request, response) => {
@@ -199,7 +199,7 @@ describe('a node that asks who calls', () => {
     expect([...messages, refused.stdout, refused.stderr].join('\n')).not.toMatch(/s3cret|an0ther/);
   });
 
-  test('is not given a password that stands in the config, and the remedy says where it goes', async () => {
+  test('a password written in the config is refused, and the remedy says where to put it', async () => {
     await configure('http://app:sentinel@127.0.0.1:1', ['http://127.0.0.1:2']);
     const { exit, stdout } = await cli(['doctor']);
     expect([exit, stdout]).toEqual([2, expect.stringMatching(/`auth`.*env/)]);

@@ -29,7 +29,7 @@ async function connect(text: string, outputs = 'outputs.json') {
   return runCli(['init', '--outputs', outputs, '--json'], { cwd });
 }
 
-test('a config that only cdk could read becomes one for the command line', async () => {
+test('adding the stack’s outputs makes a CDK-only config usable by the command line', async () => {
   expect(await connect(`network: acme\n${NODES}`)).toMatchObject({ exit: 0 });
   expect(config()).toContain(NODES);
   expect(parseConfig('ledgerhold.yaml', config())).toMatchObject({
@@ -39,7 +39,7 @@ test('a config that only cdk could read becomes one for the command line', async
   });
 });
 
-test('what was there is replaced in its place, and comments, earlier keys and other encryption stay', async () => {
+test('existing values are replaced in place, and comments, earlier keys and other encryption stay', async () => {
   const before = `network: acme # the name
 vault:
   s3: { bucket: set-after-the-deployment, prefix: acme, region: eu-central-1 }

@@ -52,7 +52,7 @@ describe('init', () => {
     expect(stdout).toMatch(/public-key-\w{8}\.pem +new/);
   });
 
-  test.each(['identity.txt', 'signing-key.pem'])('writes no config if %s is something else', async (name) => {
+  test.each(['identity.txt', 'signing-key.pem'])('writes no config if %s has unexpected content', async (name) => {
     await writeFile(join(cwd, name), 'mine', { mode: 0o600 });
     expect(await init()).toMatchObject({ exit: 2, stderr: expect.stringContaining(name) });
     expect(await read(name)).toBe('mine');
@@ -79,7 +79,7 @@ describe('placeholders', () => {
     readFile(join(import.meta.dirname, `../../fixtures/released/second/examples/${name}.yaml`), 'utf8');
 
   test.each(PROTOCOLS_WITH_EXAMPLE)(
-    'of %s mark all that is contacted, and are refused until replaced',
+    'the placeholders of %s mark every address, and are refused until replaced',
     async (name) => {
       await init('--protocol', name);
       const text = await read('ledgerhold.yaml');
@@ -94,7 +94,7 @@ describe('placeholders', () => {
     },
   );
 
-  test('of the last release are found', async () => {
+  test('placeholders of the last release are found', async () => {
     expect(listPaths(await readReleased('splice-validator'))).toEqual(['encryption.recipients[0]']);
     expect(listPaths(await readReleased('splice-sv'))).toEqual([
       'encryption.recipients[0]',
@@ -105,7 +105,7 @@ describe('placeholders', () => {
     expect(listPaths(chain)).toEqual(['monitor', 'validator']);
   });
 
-  test('are no obstacle before a deployment where `cdk` does not read them', async () => {
+  test('placeholders that `cdk` does not read do not block a deployment', async () => {
     const text = await readReleased('on-aws');
     expect(listPaths(text)).toContain('vault.s3.bucket');
     expect(findPlaceholders('', text)[0]?.message).toContain('init --outputs');

@@ -56,7 +56,7 @@ async function keysIn(file: string): Promise<Keys> {
 }
 
 describe('keys rotate', () => {
-  test('makes a key that whoever trusts the earlier one trusts, and the other way round', async () => {
+  test('makes a new key, so that trusting either the old or the new one is enough', async () => {
     const { exit, json } = await cli('keys', 'rotate');
     expect({ exit, ...json() }).toMatchObject({ exit: 0, code: 'ENDORSED', signing: 'keyFile: "signing-key-2.pem"' });
     expect((await stat(join(cwd, 'signing-key-2.pem'))).mode & 0o777).toBe(0o600);
@@ -71,7 +71,7 @@ describe('keys rotate', () => {
     expect((await prove(generateKeys().publicKey)).status).toBe('violated');
   });
 
-  test('endorses one next key, however often it is run, and leaves the present one as it is', async () => {
+  test('repeated runs endorse only one new key, and leave the current key unchanged', async () => {
     const before = await readFile(join(cwd, 'signing-key.pem'));
     const first = (await cli('keys', 'rotate')).json();
     expect((await cli('keys', 'rotate')).json()).toEqual(first);
@@ -102,7 +102,7 @@ describe('keys rotate', () => {
   });
 });
 
-test('who can write to the vault makes no key that anybody trusts', async () => {
+test('write access to the vault is not enough to add a trusted key', async () => {
   const thief = generateKeys();
   await seal(thief, SECOND);
   const own = await old.signer.fingerprint();
@@ -180,7 +180,7 @@ test('status says that the vault is another network’s', async () => {
 });
 
 describe('doctor', () => {
-  test('asks for the copy of the public key that is kept elsewhere, and compares it', async () => {
+  test('asks for a separately stored copy of the public key, and compares it', async () => {
     const readMessages = async (...args: string[]) =>
       ((await cli('doctor', ...args)).json()['findings'] as { check: string; level: string }[])
         .filter(({ check }) => check === 'signing')
@@ -190,7 +190,7 @@ describe('doctor', () => {
     expect(await readMessages('--public-key', await generateKeys().signer.fingerprint())).toEqual(['ok', 'fail']);
   });
 
-  test('warns of a signing key that a git repository would take', async () => {
+  test('warns if a signing key would be committed to git', async () => {
     const readMessages = async () => (await signing()).map(({ text }) => text).join();
     expect(await readMessages()).not.toContain('git');
     await promisify(execFile)('git', ['init', '--quiet', cwd]);
@@ -199,7 +199,7 @@ describe('doctor', () => {
     expect(await readMessages()).not.toContain('git');
   });
 
-  test('finds an age identity beside the backup', async () => {
+  test('warns of an age decryption key stored next to the backups', async () => {
     const recipient = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),

@@ -70,7 +70,7 @@ test('a conflicting file at one member is reported for that member only', async 
   ]);
 });
 
-test('serve looks at a destination again after a week', async () => {
+test('serve checks a destination again after a week', async () => {
   await fixture.cli('serve', '--once');
   now = new Date('2026-11-09T00:00:30Z');
   await fixture.cli('serve', '--once');
@@ -136,7 +136,7 @@ test('an unreachable vault at the start of a delivery is reported, and serve kee
   expect(notes).toEqual(['the members cannot be served: it is away']);
 });
 
-describe('beside one that is slow', () => {
+describe('while one member is slow', () => {
   let slow: PromiseWithResolvers<void>;
   /** What was to be put and waits, or has waited: the member and the manifest's number. */
   let begun: string[];
@@ -193,7 +193,7 @@ describe('beside one that is slow', () => {
     expect(notes.filter((note) => /bank-b: .* in all/.test(note))).toHaveLength(2);
   });
 
-  test('who was suspended as that began gets its files once it is resumed', async () => {
+  test('a member that was suspended at the start gets its files once it is resumed', async () => {
     const { turns } = await withSlow();
     await fixture.cli('members', 'suspend', 'bank-a');
     await seal('06', 15);
@@ -206,7 +206,7 @@ describe('beside one that is slow', () => {
     await first;
   });
 
-  test('an end is awaited of all that is on its way, and ends what follows it', async () => {
+  test('shutdown waits for running deliveries, and cancels the queued ones', async () => {
     const second = Promise.withResolvers<void>();
     const { turns } = await withSlow((what) => (what === 'bank-a 2' ? second.promise : slow.promise), 300);
     const end = new AbortController();

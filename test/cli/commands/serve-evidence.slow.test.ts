@@ -41,7 +41,7 @@ describeWithPostgres('evidence under serve', () => {
     return { ctx, read, log: () => events.map(({ message }) => message).join('\n') };
   }
 
-  test('a test without room fails no backup, and says what to do', async () => {
+  test('a restore test without disk space fails no backup, and says what to do', async () => {
     const { ctx, read, log } = await load(0, 'missing');
     expect(await serveOnce(ctx)).toMatchObject({ errors: [], slots: [{ end: { state: 'done' } }] });
     expect(log()).toMatch(/restore test of validator-1\/1 was not run: .*restoreTests\.dir/);
@@ -49,7 +49,7 @@ describeWithPostgres('evidence under serve', () => {
     expect(getReadAt(await read(), { seq: 1 }, 'second')).toBeDefined();
   });
 
-  test('the next backup is restored without the operator’s key, which that does not confirm', async () => {
+  test('the next backup is restore-tested without the operator’s key, which stays unconfirmed', async () => {
     const { ctx, read } = await load(4);
     expect((await serveOnce(ctx)).errors).toEqual([]);
     expect(await read()).toMatchObject({ restores: [{ seq: 2 }], keys: [], failures: [] });
@@ -59,7 +59,7 @@ describeWithPostgres('evidence under serve', () => {
     expect([...new Set(manifest.match(/age1\w+/g))]).toEqual(fixture.yaml.match(/age1\w+/g));
   });
 
-  test('no test runs within the interval, unless a person asks', async () => {
+  test('no restore test runs within the interval, unless requested', async () => {
     const { ctx, read } = await load(8);
     await serveOnce(ctx);
     expect((await read()).restores).toHaveLength(1);
@@ -69,7 +69,7 @@ describeWithPostgres('evidence under serve', () => {
     });
   });
 
-  test('on a new machine, the second vault and the two keys lead to a restore', async () => {
+  test('on a new machine, the second vault and the two keys are enough to restore', async () => {
     await mkdir(at('new'));
     await rm(at('vault'), { recursive: true });
     const server = await startThrowawayPostgres();

@@ -37,7 +37,7 @@ const MISSING = [
   'notify.webhook.secret: .*WEBHOOK_SECRET is empty',
 ] as const;
 
-describe('what the first alarm would miss', () => {
+describe('problems that would keep the first alarm from arriving', () => {
   test('missing alarm settings are logged with the time when serve starts', async () => {
     const now = () => new Date('2026-11-21T10:00:00Z');
     const missing = await runCli(['serve', '--once'], { cwd, env: {}, now });
@@ -49,7 +49,7 @@ describe('what the first alarm would miss', () => {
     expect(there.stderr).not.toContain('WEBHOOK_SECRET');
   });
 
-  test('is found by doctor', async () => {
+  test('doctor finds them', async () => {
     const { exit, stdout } = await runCli(['doctor'], { cwd, env: { WEBHOOK_SECRET: '' } });
     expect(stdout).toMatch(new RegExp(`^fail +alarms +${MISSING[1]}`, 'm'));
     expect(stdout).toContain('notify.command: there is no program ./tell-us');
@@ -80,7 +80,7 @@ describe('a chain that is deployed', () => {
     expect([exit, json()['nodes']]).toEqual([0, []]);
   });
 
-  test('leaves nothing to do if it is the only one', async () => {
+  test('serve has nothing to do if the only node is deployed on AWS', async () => {
     const { exit, stderr } = await start(DEPLOYED);
     expect([exit, stderr]).toEqual([2, expect.stringContaining('all nodes of the config are backed up on AWS')]);
   });

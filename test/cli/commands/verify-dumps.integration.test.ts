@@ -138,7 +138,7 @@ whenRecorded(
       [['a-participant', 'b-sequencer'], 0],
       [['b-mediator', 'a-sequencer'], 1],
       [['validator-splice-0.4.15-EMPTY', 'a-participant'], 3],
-    ])('%j ends with %i', async (names, exit) => {
+    ])('%j exits with %i', async (names, exit) => {
       const result = await verify(...names.map((name) => join(fixtures ?? '', 'canton', `${name}.dump`)));
       expect(result.exit).toBe(exit);
     });

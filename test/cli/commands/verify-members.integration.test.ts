@@ -46,7 +46,7 @@ describe('verify of a vault with members', () => {
     },
   );
 
-  test('names what is wrong with one, under it and in the answer, and ends with 1', async () => {
+  test('reports a member’s problem in its line and in the verdict, and exits with 1', async () => {
     const whole = await readFile(join(cwd, receipt));
     await writeFile(join(cwd, receipt), '{}');
     const { exit, stdout } = await prove();

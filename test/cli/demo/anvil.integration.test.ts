@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { findAnvilBinary, startAnvil } from '../../../src/cli/demo/network/anvil.ts';
 
-test('the program of a chain’s node is not looked for beyond what npm has installed', async () => {
+test('the chain node’s binary is searched only among the npm packages', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-anvil-'));
   try {
     expect(findAnvilBinary(join(folder, 'program.js'))).toBeUndefined();
@@ -13,7 +13,7 @@ test('the program of a chain’s node is not looked for beyond what npm has inst
   }
 });
 
-test('a node that ends instead of answering is named, with what it ended with', async () => {
+test('a node that exits instead of answering is reported with its exit status', async () => {
   const started = startAnvil({ binary: '/bin/false', name: 'bank-a', port: 1, genesis: '', chainId: 1 });
   await expect(started).rejects.toMatchObject({
     name: 'DemoNodeFailed',

@@ -32,7 +32,7 @@ describeWithPostgres('the causal load', () => {
   const ingested = async () => BigInt(`0x${(await dumped(network.appUrl, 'store_last_ingested_offsets'))[2]}`);
   const ledgerEnd = async () => BigInt(String((await dumped(network.participantUrl, 'lapi_parameters'))[0]));
 
-  test('never lets an ordered pair of dumps break the law', async () => {
+  test('dumps taken in the right order never violate the ordering rule', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const app = await ingested();
       await network.load.waitForOffset(network.load.ingested + 1n);
@@ -40,7 +40,7 @@ describeWithPostgres('the causal load', () => {
     }
   });
 
-  test('breaks the law in a reversed pair with an ingestion in between', async () => {
+  test('dumps in reversed order violate the rule if an event is ingested in between', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const end = await ledgerEnd();
       await network.load.waitForOffset(network.load.ingested + 1n);
@@ -50,7 +50,7 @@ describeWithPostgres('the causal load', () => {
 });
 
 describeWithPostgres('a causal load whose database goes away', () => {
-  test('says so to whoever waits', async () => {
+  test('the failure is reported to whoever waits for the load', async () => {
     const network = await startPostgresDemoNetwork();
     const admin = new Client({ connectionString: network.server.url('postgres') });
     await admin.connect();

@@ -32,7 +32,7 @@ const identities = (token: string) =>
     redirect: 'manual',
   });
 
-describe('the OAuth2 stand-in', () => {
+describe('the mock OAuth2 server', () => {
   test('gives a token that its published key verifies', async () => {
     const discovery = (await (await fetch(`${oauth.issuer}/.well-known/openid-configuration`)).json()) as {
       jwks_uri: string;
@@ -77,7 +77,7 @@ describe('the OAuth2 stand-in', () => {
   });
 });
 
-describe('the validator stand-in', () => {
+describe('the mock validator', () => {
   test('serves the identities to an administrator only', async () => {
     expect((await identities('nobody')).status).toBe(401);
     const dump = (await (await identities(await goodToken())).json()) as { id: string; keys: { keyPair: string }[] };

@@ -17,7 +17,7 @@ function terminal() {
   return { sink: Object.assign(stream, { isTTY: true, columns: 80, rows: 24 }), seen };
 }
 
-test('nothing spins before it has begun, and what never began is not done', async () => {
+test('no spinner shows before a step begins, and a step that never began is not marked done', async () => {
   const { sink, seen } = terminal();
   const bars = createBarProgress(sink, ['first', 'second', 'third']);
   bars.begin('first');

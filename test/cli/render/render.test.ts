@@ -8,7 +8,7 @@ import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../src/features/shared/format.ts';
 import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 
-test('what a restore has left is one line each, with the command that removes it', () => {
+test('each leftover of a restore gets one line, with the command that removes it', () => {
   const left = {
     kind: 'before',
     set: 'a/7',
@@ -70,7 +70,7 @@ describe('units', () => {
 });
 
 describe('progress', () => {
-  test('says how much, how fast and how long, as far as it is known', () => {
+  test('shows the amount, rate and remaining time, as far as they are known', () => {
     expect(formatProgress({ bytes: 5e6 })).toBe('5.0 MB');
     expect(formatProgress({ bytes: 5e6, of: 15e6 }, 1e6)).toBe('5.0 MB of about 15.0 MB, 1.0 MB/s, about 10 s left');
     expect(formatProgress({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
@@ -122,7 +122,7 @@ describe('a failure', () => {
     });
   });
 
-  test('has its name, word by word, for a code', () => {
+  test('an error’s code is derived from the words of its name', () => {
     const codeOf = (name: string) => toFailureJson(Object.assign(new Error(), { name })).code;
     expect(['NotADocument', 'S3Refused', 'TypeError'].map(codeOf)).toEqual([
       'NOT_A_DOCUMENT',
@@ -137,7 +137,7 @@ describe('a failure', () => {
     expect(text).toContain('Please report it');
   });
 
-  test('by a signal is no failure of anybody', () => {
+  test('an interruption by a signal is not printed as a failure', () => {
     expect(toFailureJson(new Interrupted('SIGINT'))).toMatchObject({ code: 'INTERRUPTED' });
   });
 

@@ -34,7 +34,7 @@ function written(json: boolean, print: (to: ReturnType<typeof createScreen>) => 
   return { ...printed, lines: `${printed.stdout}${printed.stderr}`.split('\n').length - 1 };
 }
 
-describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
+describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
   const outcome = {
     exit: 0,
     code: 'DONE',
@@ -55,7 +55,7 @@ describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
     ['a screen that is drawn again', 2, (to: ReturnType<typeof createScreen>) => to.redraw(outcome.text)],
     ['a failure', 3, (to: ReturnType<typeof createScreen>) => to.failure(failure, getExitCode(failure))],
     ['a config’s problems', 3, (to: ReturnType<typeof createScreen>) => to.failure(invalid, 2)],
-  ])('make no line of their own in %s, and no terminal obeys them', (_where, count, print) => {
+  ])('cannot add lines or terminal control codes in %s', (_where, count, print) => {
     const { stdout, stderr, lines } = written(false, print);
     expect(lines).toBe(count);
     expect(shows(stdout + stderr)).toBe(true);
@@ -69,14 +69,14 @@ describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
     expect(shows(stderr)).toBe(true);
   });
 
-  test('are the original in --json', () => {
+  test('is unchanged in --json', () => {
     const { stdout } = written(true, (to) => to.result(outcome));
     expect(JSON.parse(stdout)).toMatchObject({ words });
     expect(shows(stdout)).toBe(true);
   });
 });
 
-test('a line is cut where it is longer than anybody reads; what programs read is not', () => {
+test('overlong lines are cut for people, but not for programs', () => {
   const text = ['x'.repeat(5000)];
   const outcome = { exit: 0, code: 'DONE', schema: z.object({}), data: {}, text } as const;
   expect(written(false, (to) => to.result(outcome)).stdout).toMatch(
@@ -85,6 +85,6 @@ test('a line is cut where it is longer than anybody reads; what programs read is
   expect(written(false, (to) => to.result({ ...outcome, isDocument: true })).stdout).toBe(`${text[0]}\n`);
 });
 
-test('names keep the joiners that they are written with', () => {
+test('names keep their Unicode joiner characters', () => {
   expect(written(false, (to) => to.note('می\u200cخواهم 👩\u200d🚀')).stderr).toBe('می\u200cخواهم 👩\u200d🚀\n');
 });

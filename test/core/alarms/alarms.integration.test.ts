@@ -22,12 +22,12 @@ const root = join(import.meta.dirname, '../../..');
 const names = Object.keys(ALARMS) as AlarmName[];
 
 describe('runbooks', () => {
-  test('are one for each alarm, and no other', async () => {
+  test('there is exactly one runbook for each alarm', async () => {
     const files = await readdir(join(root, 'docs/runbooks'));
     expect(files.map((file) => `docs/runbooks/${file}`).sort()).toEqual(names.map(getRunbookPath).sort());
   });
 
-  test.each(names)('of %s say what it means, where to look, what to do and what not', async (name) => {
+  test.each(names)('the runbook of %s says what it means, where to look, and what to do and avoid', async (name) => {
     const text = await readFile(join(root, getRunbookPath(name)), 'utf8');
     expect(text.match(/^#+ .*$/gm)).toEqual([`# ${name}`, '## Means', '## Look', '## Do', '## Do not']);
     const links = [...text.matchAll(/\]\(([^)#]+)[^)]*\)/g)].map(([, target = '']) => target);
@@ -47,7 +47,7 @@ describe('the commands in runbooks', () => {
     expect([...verbs].filter((verb) => !COMMANDS.some(({ name }) => name === verb))).toEqual([]);
   });
 
-  test('of aws are calls of the service', async () => {
+  test('the aws commands in runbooks are real API calls', async () => {
     const clients: Readonly<Record<string, object>> = { kms, rds, s3api, secretsmanager, stepfunctions };
     const unknown: string[] = [];
     const checked = new Set<string>();
@@ -63,7 +63,7 @@ describe('the commands in runbooks', () => {
   });
 });
 
-test('the page of alarms is made of their table; if not: node scripts/document-alarms.ts', async () => {
+test('the alarms page matches the alarm table (node scripts/document-alarms.ts)', async () => {
   expect(await readFile(join(root, 'docs/alarms.md'), 'utf8')).toBe(renderAlarmsPage());
 });
 
@@ -75,7 +75,7 @@ describe('an alarm on AWS', () => {
     expect(periods * periodSeconds).toBeLessThanOrEqual(periodSeconds >= 3600 ? 604_800 : 86_400);
   });
 
-  test.each(awsAlarms)('%s is raised when what it watches is not there, or another one is', (name) => {
+  test.each(awsAlarms)('%s, or another alarm, is raised when its metric is missing', (name) => {
     const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = getCloudWatchAlarmRule(name);
     if (metric.namespace !== 'Ledgerhold' && breaches === 'below') {
       // Successes are counted: none is what must be told, and one late run is none in its hour.
@@ -93,7 +93,7 @@ describe('an alarm on AWS', () => {
     }
   });
 
-  test('is one of few for a node: each is a resource', () => {
+  test('a node has few alarms, since each is a stack resource', () => {
     expect(countNodeAlarms({ components: ['identities', 'validator-app', 'participant'] })).toBe(9);
   });
 });

@@ -16,7 +16,7 @@ const linesOf = (chains: readonly ChainLoad[], secondRegion = false) =>
     prices,
   );
 
-test('a run over a chain calls a step for each file, and a start with nothing due only the first', () => {
+test('a chain run calls one step per file, and only the first step if nothing is due', () => {
   const calls = (isDue: boolean, files: number) =>
     listChainRunStates(definition, isDue, files).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
   const [claim, agree, plan, seal] = ['claimChainSlot', 'agreeEnd', 'planRanges', 'sealChain'].map((n) => `\${${n}}`);
@@ -25,7 +25,7 @@ test('a run over a chain calls a step for each file, and a start with nothing du
   expect(calls(false, 2)).toEqual([claim]);
 });
 
-test('a month of chains has their runs, the look of every hour, and the whole history', () => {
+test('a month’s chain cost includes the runs, the hourly check and the whole history', () => {
   const [runs, stored] = linesOf([chain]);
   // 120 runs of 9 states with 6 calls, and 600 looks of 3 states with one.
   expect(runs?.how).toContain('2,880 transitions and 1,320 calls of 120 runs');
@@ -36,7 +36,7 @@ test('a month of chains has their runs, the look of every hour, and the whole hi
   expect(twice?.dollars).toBeCloseTo(3.2 * prices.s3PerGigabyteMonth + 0.6 * 0.02, 6);
 });
 
-test('a chain that this machine exports costs its storage alone, and no chain nothing', () => {
+test('a locally exported chain costs only its storage, and no chain costs nothing', () => {
   expect(linesOf([{ ...chain, onAws: false }]).map(({ what }) => what)).toEqual(['Chains in S3']);
   expect(linesOf([])).toEqual([]);
 });

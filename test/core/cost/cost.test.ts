@@ -94,7 +94,7 @@ describe('what is counted from the definition', () => {
     [1, 1],
     [1, 3],
     [4, 2],
-  ])('are the calls of a real run: %i more components, %i looks', async (extra, polls) => {
+  ])('the estimated calls match a real run: %i more components, %i polls', async (extra, polls) => {
     const { steps, shape } = await counted(extra, polls);
     // One machine promotes nothing, and asks nothing of the vault for it; the step is called all the same.
     expect(callsByStep(shape)).toEqual(Object.fromEntries(steps));
@@ -103,7 +103,7 @@ describe('what is counted from the definition', () => {
   test.each([
     [0, 1],
     [3, 2],
-  ])('are the requests of a real run to its vault: %i more components, %i looks', async (extra, polls) => {
+  ])('the estimated vault requests match a real run: %i more components, %i polls', async (extra, polls) => {
     const { requests, shape, edges } = await counted(extra, polls);
     const expected = countVaultRequests(shape, edges);
     // What the promotion reads on AWS: the manifest and each end receipt.
@@ -124,7 +124,7 @@ describe('a month', () => {
     expect(costOf({ ...validator, drillDays: 15 })?.dollars).toBeCloseTo(2 * (monthly?.dollars ?? 0), 6);
   });
 
-  test('of six runs a day of three databases costs less than a dollar to orchestrate', () => {
+  test('six runs a day of three databases cost less than a dollar to orchestrate', () => {
     const three = { ...validator, waves: [1, 1, 1], snapshotGibibytes: [20, 20, 50], hasSecrets: false };
     const { orchestration, lines } = estimateMonthlyCost({ backup: definition }, load(three), prices);
     expect(orchestration).toBeLessThan(1);
@@ -134,7 +134,7 @@ describe('a month', () => {
     expect(lines[0]).toMatchObject({ what: 'Step Functions', dollars: (transitions / 1000) * 0.025 });
   });
 
-  test('is the sum of its lines, twice as much to run for twice the runs, and says how each comes about', () => {
+  test('the total is the sum of its explained lines, and the run cost doubles with the runs', () => {
     const once = estimateMonthlyCost({ backup: definition }, load(validator), prices);
     const twice = estimateMonthlyCost({ backup: definition }, load({ ...validator, everySeconds: 2 * 3600 }), prices);
     expect(once.total).toBeCloseTo(once.lines.reduce((total, { dollars }) => total + dollars, 0));
@@ -142,7 +142,7 @@ describe('a month', () => {
     for (const { how, dollars } of once.lines) expect([how === '', Number.isFinite(dollars)]).toEqual([false, true]);
   });
 
-  test('keeps each snapshot whole once, and then what has changed', () => {
+  test('snapshot storage counts one full copy, and then only changes', () => {
     const dollars = (setsKept: number) =>
       estimateMonthlyCost({ backup: definition }, load({ ...validator, setsKept }), prices).lines.find(
         ({ what }) => what === 'RDS snapshots',
@@ -159,7 +159,7 @@ describe('a month', () => {
     expect(found?.dollars).toBeCloseTo(20 * prices.rdsSnapshotPerGibibyteMonth + 50 * 0.021);
   });
 
-  test('has the copies in the second vault, those of Aurora in full, and their way to another Region', () => {
+  test('includes the second vault’s copies, Aurora’s in full, and cross-Region transfer', () => {
     const node = { ...validator, everySeconds: 86_400, setsKept: 11, auroraGibibytes: [50] };
     const priceCopies = (snapshotCopies: 'same Region' | 'other Region' | undefined) =>
       estimateMonthlyCost({ backup: definition }, { ...load(node), snapshotCopies }, prices)
@@ -171,7 +171,7 @@ describe('a month', () => {
     expect(priceCopies('other Region')).toEqual([stored, expect.closeTo(30 * (50 + 20 * 0.05) * 0.02)]);
   });
 
-  test('of a node that this machine runs is its vault alone; of a second Region the copies and the way there', () => {
+  test('a local node costs only its vault, and a second Region adds the copies and the transfer', () => {
     const here = { ...validator, onAws: false, snapshotGibibytes: [], storedBytes: 10e9, setsKept: 10, setsStored: 10 };
     const { lines, orchestration } = estimateMonthlyCost(
       { backup: definition },

@@ -79,7 +79,7 @@ describe('what is counted of a delivery', () => {
     [3, 3, 1],
     [1, 1, 10],
   ])(
-    'are the requests of a real turn, within two: %i manifests of %i files, %i before',
+    'the estimated requests are within two of a real delivery: %i manifests of %i files, %i before',
     async (manifests, files, before) => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);
@@ -94,14 +94,14 @@ describe('what is counted of a delivery', () => {
     },
   );
 
-  test('are those of a turn for a member that takes no chain files, of which no size is asked', async () => {
+  test('the estimate matches a delivery to a member that takes no chain files', async () => {
     const { turn } = await counted(3, 5, 1, false);
     const expected = countDeliveryVaultRequests({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
     expect(Math.abs(turn.reads - expected.reads)).toBeLessThanOrEqual(2);
     expect(Math.abs(turn.writes - expected.writes)).toBeLessThanOrEqual(2);
   });
 
-  test('are the states of the definition that runs', () => {
+  test('the estimated states match the state machine', () => {
     const { States, StartAt } = loadBuiltWorkflow('member-delivery') as {
       States: Record<string, object>;
       StartAt: string;
@@ -115,7 +115,7 @@ describe('what is counted of a delivery', () => {
 });
 
 describe('a member', () => {
-  test('is filled with 10,000 files of 60 MB for cents of ours, and pays for what it puts and keeps', () => {
+  test('delivering 10,000 files of 60 MB costs the operator cents, and the member pays for puts and storage', () => {
     const { sums, lines } = cost();
     expect(sums.network.backfill).toBeLessThan(0.2);
     expect(sums.network.month).toBeLessThan(0.2);
@@ -131,14 +131,14 @@ describe('a member', () => {
     );
   });
 
-  test('in another Region costs us the way there, once and each month', () => {
+  test('a member in another Region costs the operator the transfer, initially and monthly', () => {
     expect(lineOf('Transfer')).toBeUndefined();
     const line = lineOf('Transfer', { elsewhere: true });
     expect(line).toMatchObject({ payer: 'network', backfill: 600 * 0.02 });
     expect(line?.month).toBeCloseTo(7.2 * 0.02);
   });
 
-  test('that lets us read pays for it, from another Region for the way back too; its own key is its own', () => {
+  test('a member pays for read-backs, their cross-Region transfer and its own key', () => {
     const weeks = 30 / 7;
     expect(lineOf('Reading back', { reads: true })?.month).toBeCloseTo(weeks * 50 * prices.s3Per1000Reads);
     const far = lineOf('Reading back', { reads: true, elsewhere: true })?.month ?? 0;
@@ -148,7 +148,7 @@ describe('a member', () => {
     expect(months({ reads: true }) - months({})).toBeCloseTo(30 * 3 * 0.000_025);
   });
 
-  test('that a machine of ours delivers to costs no Step Functions, no Lambda and no hourly look on AWS', () => {
+  test('local delivery costs no Step Functions, Lambda or hourly check on AWS', () => {
     expect(cost({ onAws: false }).lines.map(({ what }) => what)).toEqual([
       'Requests to the vault',
       'Signatures',

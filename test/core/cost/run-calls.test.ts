@@ -26,7 +26,7 @@ describe('the transitions of a backup', () => {
     expect(outside).toBe(8);
   });
 
-  test('grow with the components in a straight line', () => {
+  test('state transitions grow linearly with the components', () => {
     const each = (components: number) => transitions([components + 1], 10) - transitions([components], 10);
     expect([1, 2, 4, 8, 16, 31].map(each)).toEqual(Array.from({ length: 6 }, () => each(1)));
   });
@@ -35,7 +35,7 @@ describe('the transitions of a backup', () => {
     ['32 components whose snapshots take an hour', 32, 1, 10_000],
     ['5 components whose snapshots take 4 hours', 5, 4, 10_000],
     ['32 components whose snapshots take 4 hours, the most of both: what Step Functions allows', 32, 4, 25_000],
-  ])('leave room in an execution: %s', (_, components, hours, limit) => {
+  ])('state transitions stay below an execution’s limit: %s', (_, components, hours, limit) => {
     const polls = countPolls(hours * 3600);
     const events = eventsOf(backup, 1 + components, {
       countItems: (map) => (map === 'Wave after wave' ? 1 : components),
@@ -45,7 +45,7 @@ describe('the transitions of a backup', () => {
     expect(events).toBeLessThan(limit);
   });
 
-  test('and of a look at 1,000 nodes, whose names fill a quarter of a state at most', () => {
+  test('a check of 1,000 nodes fits, with names that fill at most a quarter of a state', () => {
     const events = eventsOf(loadBuiltWorkflow('retention'), 1000, { countItems: () => 1000, matchesRule: () => false });
     expect(events).toBeGreaterThan(1000);
     expect(events).toBeLessThan(10_000);
@@ -53,7 +53,7 @@ describe('the transitions of a backup', () => {
     expect(JSON.stringify({ listNodes: { nodes } }).length).toBeLessThan(64 * 1024);
   });
 
-  test('are refused where a loop never ends', () => {
+  test('counting is refused for an endless loop', () => {
     const endless: RunScenario = {
       countItems: () => 1,
       matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended',

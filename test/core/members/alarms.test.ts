@@ -18,7 +18,7 @@ const raised = (more: Partial<WatchedMember>, hour: number) =>
 const fault = (name: string) => ({ name, message: 'm', remedy: 'r' });
 
 describe('the alarms of a member', () => {
-  test('are none while it has all of the history, however long ago anything was delivered', () => {
+  test('a member with the whole history has no alarm, however old the last delivery is', () => {
     expect(raised({}, 23)).toEqual([]);
   });
 
@@ -46,7 +46,7 @@ describe('the alarms of a member', () => {
     expect(raised({ state: 'suspended', fault: fault('SUSPENDED'), behindSince: [at(5)] }, 23)).toEqual([]);
   });
 
-  test('are none of a member that is no target', () => {
+  test('a member that receives no backups has no alarm', () => {
     expect(raised({ environmentBackupTarget: false, targetSince: null, behindSince: [at(0)] }, 23)).toEqual([]);
   });
 });

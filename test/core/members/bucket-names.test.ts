@@ -6,7 +6,7 @@ const names = (more: Partial<typeof claim> & { kmsKey?: string }) =>
   validateSubmittedBucket({ ...claim, ...more }).map(({ name }) => name);
 
 describe('what a member says of its bucket', () => {
-  test.each(['abc', 'bank-a-ledger', '1-bank', 'a'.repeat(63)])('%s can be the name of one', (bucket) => {
+  test.each(['abc', 'bank-a-ledger', '1-bank', 'a'.repeat(63)])('%s is a valid bucket name', (bucket) => {
     expect(names({ bucket })).toEqual([]);
   });
 
@@ -35,11 +35,11 @@ describe('what a member says of its bucket', () => {
     '../bank',
     'bank-a\n',
     'bänk',
-  ])('%j cannot', (bucket) => {
+  ])('%j is not a valid bucket name', (bucket) => {
     expect(names({ bucket })).toContain('BAD_NAME');
   });
 
-  test('a name of one account and Region must be of those that were registered', () => {
+  test('a bucket name with an account and Region must match the registered ones', () => {
     const bucket = 'bank-111111111111-eu-central-1-an';
     expect(names({ bucket })).toEqual([]);
     expect(names({ bucket, account: '222222222222' })).toEqual(['NAME_LIES']);
@@ -47,7 +47,7 @@ describe('what a member says of its bucket', () => {
     expect(names({ bucket: 'bank-an' })).toEqual(['NAME_LIES']);
   });
 
-  test('a key is of the very account and Region, by its full ARN', () => {
+  test('a key must be a full ARN in the same account and Region', () => {
     const arn = (account: string, region = 'eu-central-1', of = 'key/1234-abcd') => {
       return `arn:aws:kms:${region}:${account}:${of}`;
     };

@@ -17,7 +17,7 @@ const member = (id: string, minutes: number | undefined, more: Partial<MeasuredM
 const named = (...members: MeasuredMember[]) => measureLaggingMembers(members, now).map((each) => each.member);
 
 describe('members that are measured by name', () => {
-  test('are backup targets that have been behind for more than an hour, the furthest behind first', () => {
+  test('members more than an hour behind get their own metrics, the furthest behind first', () => {
     const off = member('off', 900, { environmentBackupTarget: false });
     expect(
       named(member('whole', undefined), member('late', 61), member('served', 60), off, member('worst', 90)),
@@ -30,7 +30,7 @@ describe('members that are measured by name', () => {
     ]);
   });
 
-  test('are only so many, whoever else lags: each costs', () => {
+  test('the number of per-member metrics is limited, since each costs money', () => {
     const all = Array.from({ length: 10_000 }, (_, n) => member(`m-${n}`, 100 + n));
     const found = named(...all);
     expect([found.length, found[0]]).toEqual([MAX_MEASURED_MEMBERS, 'm-9999']);

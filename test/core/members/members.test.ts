@@ -28,11 +28,11 @@ const registered: MemberAction[] = [
 ];
 
 describe('the life of a member', () => {
-  test('leads from a registration and a check that finds nothing to what is delivered to', () => {
+  test('a member receives backups after a registration and a clean check', () => {
     expect(after(...registered)).toMatchObject({ state: 'active', since: 1, wasSound: true });
   });
 
-  test('further chains are a backfill like what was there before it became a target; fewer are none', () => {
+  test('adding chains starts a backfill, and removing chains does not', () => {
     const later = new Date('2026-11-02T00:00:00Z');
     const some = after(...registered, { what: 'set', chains: ['a', 'b'] });
     const since = (chains: string[] | null) => applyMemberAction(some, { what: 'set', chains }, 9, later).targetSince;
@@ -40,7 +40,7 @@ describe('the life of a member', () => {
     expect([since(['a', 'c']), since(null)]).toEqual([later.toISOString(), later.toISOString()]);
   });
 
-  test('after a refusal a destination is to be looked at again, and is not resumed before', () => {
+  test('a destination that refused a delivery must be checked again before it resumes', () => {
     const refused = [...registered, { what: 'suspend', fault: fault('ACCESS_DENIED') } as const];
     expect(after(...refused)).toMatchObject({ state: 'suspended', checkAsked: at });
     expect(() => after(...refused, { what: 'resume' })).toThrow('cannot resume');
@@ -49,7 +49,7 @@ describe('the life of a member', () => {
     expect(after(...refused, sound, { what: 'resume' })).toMatchObject({ state: 'active', fault: null });
   });
 
-  test('whose bucket was found emptied stays so, whatever later checks find, until it is registered again', () => {
+  test('a bucket found empty stays marked so until it is registered again', () => {
     const emptied: MemberAction = { what: 'check', report: { at, faults: [fault(EMPTIED)] } };
     const found = [...registered, emptied];
     expect(after(...found)).toMatchObject({ state: 'suspended', fault: { name: EMPTIED } });
@@ -61,7 +61,7 @@ describe('the life of a member', () => {
     expect(after(...found, register, sound)).toMatchObject({ state: 'checked', since: 5, check: { faults: [] } });
   });
 
-  test('what an operator has spoken, no fault that comes after it takes back', () => {
+  test('a later fault does not override the operator’s decision', () => {
     const byHand = [...registered, { what: 'suspend', fault: fault(MANUAL_SUSPENSION_FAULT) } as const];
     expect(after(...byHand, { what: 'suspend', fault: fault('ACCESS_DENIED') })).toMatchObject({
       state: 'suspended',

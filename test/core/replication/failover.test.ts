@@ -33,7 +33,7 @@ const participant = (at: number, standby?: Partial<StandbyState>) =>
   successor('participant', 'sequenced-ts', at, standby);
 
 describe('a failover', () => {
-  test('fits if no standby is ahead of the one that it reads from', () => {
+  test('is consistent if no standby is ahead of the one that it reads from', () => {
     expect(assessFailover([participant(5), sequencer(5)], canton.laws)).toEqual({ forks: [], open: [], compared: 1 });
   });
 
@@ -44,7 +44,7 @@ describe('a failover', () => {
     ]);
   });
 
-  test('is open while a promotion would still replay something, even if the positions fit now', () => {
+  test('is undecided while a promotion would still replay something, even if the positions match now', () => {
     const { forks, open } = assessFailover(
       [participant(5, { unreplayed: 80n, isPaused: true }), sequencer(5)],
       canton.laws,
@@ -53,7 +53,7 @@ describe('a failover', () => {
     expect(open).toMatchObject([{ id: 'n/participant', remedy: expect.stringContaining('pg_wal_replay_resume') }]);
   });
 
-  test('is open if a position cannot be read', () => {
+  test('is undecided if a position cannot be read', () => {
     const unread = { ...participant(5), reading: { status: 'unknown' as const, reason: 'no table' } };
     expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([
       { text: expect.stringMatching(/no table/) },

@@ -42,7 +42,7 @@ describe('a sequencer', () => {
     ['waits until its standby has written', { ...SYNCHRONOUS, commit: 'remote_write' }],
     ['has no standby at all', {}],
     ['has none, and waits for its own disk', { commit: 'local' }],
-  ])('is well if it %s', (_, given) => {
+  ])('is safe if it %s', (_, given) => {
     expect(listProblems(part('sequencer', given))).toEqual([]);
   });
 
@@ -63,7 +63,7 @@ describe('a sequencer', () => {
     ['waits for two, and one is gone', { ...SYNCHRONOUS, names: 'FIRST 2 (b, c)' }, /^fail .*every commit waits/],
     ['does not show its standbys', { names: 'b', hidden: 1 }, /^unknown .*may not see/],
     ['does not show what it streams to, which may be a base backup', { hidden: 1 }, /^unknown .*may not see/],
-  ])('is not if it %s', (_, given, text) => {
+  ])('is unsafe if it %s', (_, given, text) => {
     expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });
 

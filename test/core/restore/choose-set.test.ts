@@ -52,7 +52,7 @@ describe('without a name', () => {
     expect(choose([set(1, 3), set(2, 2), set(3, 1)], { to })).toMatchObject({ ok: true, chosen: { seq: 2 } });
   });
 
-  test('age counts from the first capture, in days and with the policy’s reason', () => {
+  test('age counts in days from the first dump, and the policy’s reason is given', () => {
     const old = set(2, 29.9, { takenAt: daysAgo(30.2) });
     const choice = choose([set(1, 40), old]);
     expect(choice).toMatchObject({ ok: false, hazards: [{ hazard: 'absent' }] });
@@ -77,7 +77,7 @@ describe('with a name', () => {
   const named = (more: Partial<Candidate>, wish: Partial<ChooseSetOptions> = {}) =>
     choose([set(1, 50, more), set(2, 1)], { set: 'validator-1/1', ...wish });
 
-  test('hazards are refused one by one until each is accepted', () => {
+  test('each risk is refused until it is accepted', () => {
     expect(named({ verdict: 'unknown' })).toMatchObject({
       ok: false,
       hazards: [{ hazard: 'unproven' }, { hazard: 'old' }],
@@ -109,7 +109,7 @@ describe('with a name', () => {
   });
 });
 
-test('a refusal lists what was passed over and how the hazard could be accepted, if it could', () => {
+test('a refusal lists the skipped backups, and how to accept the risk if possible', () => {
   const refusal = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) => {
     const choice = choose(candidates, wish);
     if (choice.ok) throw new Error('chosen');

@@ -77,7 +77,7 @@ describe('a lost', () => {
     expect(reasons(decided, 'bank/app')).toEqual(['it is 59 ahead of bank/participant of bank/2']);
   });
 
-  test('participant takes its own app back, and never the source that survives', () => {
+  test('a lost participant rolls back its own app, but never a surviving source', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets, { position: 15 }),
       part('bank/participant', participantSets),
@@ -88,8 +88,8 @@ describe('a lost', () => {
   });
 });
 
-describe('without a choice that fits', () => {
-  test('members of others need a repair, and the rest has its states', () => {
+describe('when no consistent choice exists', () => {
+  test('other operators’ members need a repair, and the remaining nodes get their restore points', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('sync/mediator', [{ 'sequenced-ts': 9 }], { 'sequenced-ts': 29 }),
@@ -175,7 +175,7 @@ describe('the sequencer was restored from its first backup, and that was undone'
   // Captured before the restore, while it was in place, and after it was undone.
   const bank = part('bank/participant', [{ 'sequenced-ts': 9 }, { 'sequenced-ts': 11 }, { 'sequenced-ts': 49 }]);
 
-  test('what was read in between does not fit with it any more', () => {
+  test('events read in between are no longer consistent with it', () => {
     const { states, ...rest } = bank;
     const [newest, ...older] = states;
     expect(choices(choose([sequencer, bank]))).toMatchObject({ 'bank/participant': 'bank/3' });
@@ -193,7 +193,7 @@ describe('snapshots have no positions, so their time decides', () => {
     states: states.map(({ reading: _, ...each }) => each),
   });
 
-  test('a lost participant fits with a sequencer that survives', () => {
+  test('a lost participant is consistent with a surviving sequencer', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets, { position: 30 })),
       unread(part('bank/participant', participantSets)),
@@ -210,7 +210,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(after({ at: 2.5, set: 'sync/1', undone: 2.7 })).toMatchObject({ 'bank/participant': 'bank/2' });
   });
 
-  test('a participant that survives does not fit with an older sequencer', () => {
+  test('a surviving participant is inconsistent with an older sequencer', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets)),
       unread(part('bank/participant', participantSets, { 'sequenced-ts': 1 })),
@@ -222,7 +222,7 @@ describe('snapshots have no positions, so their time decides', () => {
   });
 });
 
-test('what cannot be read fits with nothing that is restored', () => {
+test('an unreadable component is inconsistent with anything restored', () => {
   const { states, ...participant } = part('bank/participant', participantSets, { 'sequenced-ts': 1 });
   const [, ...sets] = states;
   const unread: State = { at: NOW, choice: { kind: 'stay' }, reading: { status: 'unknown', reason: 'no such table' } };
@@ -308,7 +308,7 @@ describe('after an upgrade of the synchronizer', () => {
     ]);
   });
 
-  test('a lost participant comes back from before it while the old sequencer still runs, and not without', () => {
+  test('a lost participant can be restored from before the upgrade only while the old sequencer runs', () => {
     const members = [
       upgraded('sync/sequencer', true, { [NEW]: 50 }, { [OLD]: 20 }),
       upgraded('bank/participant', false, { [OLD]: 18 }),
@@ -319,7 +319,7 @@ describe('after an upgrade of the synchronizer', () => {
     expect(choose([...members, upgraded('before/sequencer', true, { [OLD]: 17 })])).toMatchObject({ fits: false });
   });
 
-  test('a member of another synchronizer has nothing to do with it', () => {
+  test('a member of another synchronizer is unaffected', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { 'other::1220::35-1': 40 }),
@@ -328,7 +328,7 @@ describe('after an upgrade of the synchronizer', () => {
   });
 });
 
-test('a part that cannot be read is missed, unless what it reads from comes back without a position', () => {
+test('an unreadable component is reported, unless its source is restored without a position', () => {
   const unread = (id: string, sets: readonly Record<string, number>[]): Part => {
     const { states, ...rest } = part(id, sets);
     return { ...rest, states: [{ choice: { kind: 'stay' }, at: NOW, against: 'it cannot be read' }, ...states] };

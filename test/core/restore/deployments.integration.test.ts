@@ -32,7 +32,7 @@ describe('compose', () => {
       { environment },
     );
 
-  test('stops all, starts PostgreSQL alone and waits for it; then ends it and starts all', () => {
+  test('stops everything, starts only PostgreSQL and waits for it, then stops it and starts everything', () => {
     const dir = join(bin, "it's - here");
     mkdirSync(dir);
     for (const name of ['start.sh', 'stop.sh']) {
@@ -58,7 +58,7 @@ describe('compose', () => {
   });
 });
 
-describe('who runs the backups is stopped first and started last', () => {
+describe('the backup service is stopped first and started last', () => {
   test.each([
     [{ service: 'ledgerhold' }, 'systemctl stop ledgerhold', 'systemctl start ledgerhold'],
     ['aws', '# disable the schedule', '# enable the schedule'],
@@ -76,7 +76,7 @@ describe('kubernetes', () => {
   });
   const pods = (...names: string[]) => `echo '${names.map((name) => `pod/${name}`).join('\n')}'`;
 
-  test('scales to none, waits until the last pod is gone, and scales to one', () => {
+  test('scales to zero, waits until the last pod is gone, and scales to one', () => {
     standIn(
       'kubectl',
       `case "$*" in *get*) if [ -e ${bin}/asked ]; then ${pods('postgres-0', 'participant-web-5f7-x2x')}; else touch ${bin}/asked; ${pods('participant-7c9f-abcde')}; fi;; esac`,
@@ -88,7 +88,7 @@ describe('kubernetes', () => {
     expect(shell(start)).toContain('scale --replicas=1 deployment/participant deployment/validator-app');
   });
 
-  test('does not take a kubectl that fails for pods that are gone', () => {
+  test('does not mistake a failing kubectl for pods that are gone', () => {
     standIn(
       'kubectl',
       `case "$*" in *get*) if [ -e ${bin}/asked ]; then exit 0; fi; touch ${bin}/asked; exit 1;; esac`,
@@ -98,7 +98,7 @@ describe('kubernetes', () => {
   });
 });
 
-test('an unknown deployment is described in words that a shell leaves alone', () => {
+test('an unknown deployment is described in text that is safe to paste into a shell', () => {
   const { kind, stop, start } = buildStopAndStartCommands(undefined);
   expect(kind).toBe('other');
   for (const { run } of [...stop, ...start]) expect(run).toMatch(/^# /);

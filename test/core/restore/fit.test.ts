@@ -44,7 +44,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
   });
   const sets = [snapshot('after', 600), snapshot('between', 400), snapshot('lost', 200), snapshot('before', 90)];
 
-  test('are undone until the member has gone back too', () => {
+  test('are invalid until the member is rolled back too', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }] });
     expect(listTroubles(reader, source)).toEqual({ after: 'fits', between: 'undone', lost: 'undone', before: 'fits' });
   });
@@ -55,12 +55,12 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     });
   });
 
-  test('do not fit again because of a restore that was undone', () => {
+  test('do not become consistent again through a restore that was undone', () => {
     const reader = participant(sets, { restored: [{ at: 450, set: 'before', undone: 500 }] });
     expect(listTroubles(reader, source)).toMatchObject({ after: 'unconfirmed' });
   });
 
-  test('fit if the member went back first, unless it had to go back a second time', () => {
+  test('are consistent if the member was rolled back first, unless it needed a second rollback', () => {
     const first = { at: 250, set: 'before' };
     expect(listTroubles(participant(sets, { restored: [first] }), source)).toMatchObject({
       after: 'fits',
@@ -70,7 +70,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     expect(listTroubles(twice, source)).toMatchObject({ after: 'fits', between: 'undone' });
   });
 
-  test('of a member that was left running fit only with a later check, or a person’s word', () => {
+  test('of a member left running are consistent only after a later check or the operator’s confirmation', () => {
     const list = (more: Partial<Part>) => listTroubles(participant(sets.slice(0, 2), more), source);
     expect(list({})).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
     expect(list({ fitted: [250] })).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
@@ -78,12 +78,12 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     expect(list({ acceptsUnconfirmed: true })).toEqual({ after: 'fits', between: 'fits' });
   });
 
-  test('stay undone in spite of that word if the member had to go back later', () => {
+  test('stay invalid despite a confirmation if the member was rolled back later', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }], acceptsUnconfirmed: true });
     expect(listTroubles(reader, source)).toMatchObject({ between: 'undone' });
   });
 
-  test('are judged by their newest event if they are dumps', () => {
+  test('dumps are judged by their newest event', () => {
     const dump = (set: string, event: number): State => ({
       ...snapshot(set, 400),
       reading: readingAt('sequenced-ts', event),

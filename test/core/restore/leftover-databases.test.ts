@@ -35,7 +35,7 @@ describe('what restores have left on a server', () => {
     ]);
   });
 
-  test('is nobody else’s, no other node’s, and never what a node opens', () => {
+  test('leftovers never include foreign databases, another node’s, or one in use', () => {
     const others = {
       db: mark('in-place'),
       'renamed by hand': mark('in-place'),
@@ -47,7 +47,7 @@ describe('what restores have left on a server', () => {
     expect(left(['db'], others)).toEqual([]);
   });
 
-  test('is kept as long as nothing else may have the node’s state', () => {
+  test('a leftover is kept while it may be the only copy of the node’s state', () => {
     const comments = { 'db_before_n-1-7': mark('replaced'), 'db_n-1-8': mark('restoring', 'n-1/8') };
     expect(left(['db'], comments)).toMatchObject([
       { database: 'db_before_n-1-7', removable: false, when: 'once the node’s database db exists again' },
@@ -55,7 +55,7 @@ describe('what restores have left on a server', () => {
     ]);
   });
 
-  test('is not what another network has left, whose node has the same name', () => {
+  test('leftovers of another network’s node with the same name are excluded', () => {
     const comments = { 'xa_before_n-1-7': mark('replaced'), 'xa_n-1-8': mark('restoring'), 'xa_before_n-1-3': null };
     expect(left(['db'], comments, [])).toEqual([]);
     // Its own databases may have had other names before.

@@ -13,8 +13,8 @@ const PAIRS = [
 ] as const;
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
-describe('servers that come back by their logs', () => {
-  test('go to one time each, a source’s server later than that of a reader', () => {
+describe('servers restored from their logs', () => {
+  test('each server gets one target time, later for a source than for its reader', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],
@@ -29,7 +29,7 @@ describe('servers that come back by their logs', () => {
     ]);
   });
 
-  test('are in order however the databases are spread, or are refused because two servers read from each other', () => {
+  test('are ordered however the databases are spread, or refused if two servers read from each other', () => {
     const random = createSeededRandom(5);
     let refused = 0;
     for (let round = 0; round < 500; round += 1) {
@@ -54,7 +54,7 @@ describe('servers that come back by their logs', () => {
     expect(refused).toBeGreaterThan(20);
   });
 
-  test('take everything with them that is on the same server, and what reads from that', () => {
+  test('restoring a server rolls back all its databases, and whatever reads from them', () => {
     const readers = (lost: ReadonlySet<string>) =>
       new Set([...lost, ...PAIRS.filter(([, source]) => lost.has(source)).map(([reader]) => reader)]);
     const serverOf = new Map(IDS.map((id) => [id, ['mediator', 'participant'].includes(id) ? 'shared' : id]));

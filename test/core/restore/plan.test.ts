@@ -73,7 +73,7 @@ const input: PlanInput = {
 };
 
 describe('a restore plan', () => {
-  test('is a document that says all that apply does', () => {
+  test('a plan describes everything that apply does', () => {
     const plan = planRestore(input);
     expect(RestorePlan.parse(JSON.parse(JSON.stringify(plan)))).toEqual(plan);
     expect(plan.components.map(({ component, target }) => [component, target])).toEqual([
@@ -93,7 +93,7 @@ describe('a restore plan', () => {
     expect(plan).toMatchObject({ set: 'validator-1/7', manifest: ZERO, loses: splice.restore.loses });
   });
 
-  test('never takes a participant back under an app that stays ahead of it', () => {
+  test('never rolls back a participant while its app stays ahead of it', () => {
     expect(() => planRestore({ ...input, only: 'participant' })).toThrow(PartialRestore);
     expect(planRestore({ ...input, only: 'validator-app' }).components).toHaveLength(1);
     const facts = { 'validator-app.volumeSnapshot': 'splice/one', 'participant.volumeSnapshot': 'splice/one' };
@@ -107,7 +107,7 @@ describe('a restore plan', () => {
   });
 });
 
-describe('names beside a database', () => {
+describe('names of temporary databases', () => {
   const set = { node: 'a'.repeat(24), seq: 99_999_999 };
   const size = (name: string) => new TextEncoder().encode(name).length;
 
@@ -125,7 +125,7 @@ describe('names beside a database', () => {
     expect(name).toHaveLength(length);
   });
 
-  test('that fit are plain', () => {
+  test('names that fit are not shortened', () => {
     const names = buildStagingAndOldDatabaseNames('validator', { node: 'validator-1', seq: 42 }, digest);
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });

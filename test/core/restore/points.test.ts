@@ -71,7 +71,7 @@ describe('points in time', () => {
     );
   });
 
-  test('need a clock that goes right', () => {
+  test('restore points need a correct clock', () => {
     const window = { from: 0, to: 0, now: 3_600_000 };
     assertClockMatchesRds(3_590_000, window);
     expect(() => assertClockMatchesRds(0, window)).toThrow(
@@ -79,7 +79,7 @@ describe('points in time', () => {
     );
   });
 
-  test('need clocks of sources and readers that fit, as far as they were read', () => {
+  test('restore points need the measured clocks of sources and readers to agree', () => {
     const clocks = (source: number, most = source) =>
       new Map([
         ['participant', { least: 0, most: 100 }],

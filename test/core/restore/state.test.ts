@@ -76,11 +76,11 @@ describe('leftovers of another restore of the same backup', () => {
       { 'db_n-1': 'my notes' },
       { next: 'restore', beside: 'free', names: { ...names, beside: 'db_n-1.2' } },
     ],
-  ])('is in nobody’s way if it %s', (_, comments, state) => {
+  ])('a leftover does not block a plan if it %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 
-  test('stops a plan only when no name is left', () => {
+  test('leftovers block a plan only when no free name remains', () => {
     const all = Array.from({ length: 20 }, (_, n) => [`db_before_n-1${n === 0 ? '' : `.${n + 1}`}`, null]);
     expect(stateOf(Object.fromEntries(all))).toMatchObject({ next: 'stop', taken: 'db_before_n-1' });
   });
@@ -88,7 +88,7 @@ describe('leftovers of another restore of the same backup', () => {
 
 describe('marks of a version that named no plan', () => {
   const old = (state: RestoreMark['state'], more = {}) => mark(state, more);
-  test('are of the plan that was made before them, and of no new one', () => {
+  test('belong to the plan made before them, not to a new one', () => {
     const comments = { db: old('in-place'), 'db_before_n-1': null };
     expect(stateOf(comments, unnamed)).toMatchObject({ next: 'nothing', old: true, names });
     expect(stateOf(comments)).toMatchObject({ next: 'restore', names: { keptAs: 'db_before_n-1.2' } });
@@ -105,7 +105,7 @@ test('a number fits into the longest name that PostgreSQL has', () => {
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 
-test('a comment that only looks like a mark is none', () => {
+test('a comment that only resembles a restore marker is ignored', () => {
   for (const comment of ['{', '{}', mark('checked', { at: 'yesterday' }), null])
     expect(parseRestoreMark(comment)).toBeUndefined();
 });

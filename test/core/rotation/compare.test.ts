@@ -16,7 +16,7 @@ test('a backup lacks the keys that its node got later; unread components are not
   });
 });
 
-test('a key is found by the beginning of its fingerprint, at every place that has it', () => {
+test('a key is found by a fingerprint prefix, wherever it appears', () => {
   const nodes = new Map([
     ['a', new Map([['participant', keys('1220aa11', '1220bb')]])],
     ['b', new Map([['participant', keys('1220aa22')]])],

@@ -14,7 +14,7 @@ const store = (inventory: Inventory) =>
     'bank',
   );
 
-test('what any later inventory has gained is named once', () => {
+test('each key or package added since the backup is listed once', () => {
   const saved = { keys: ['a'], packages: ['p'], keySerial: 1 };
   const newer = { keys: ['a', 'b'], packages: ['p', 'q=bonds-1.0', 'r'], keySerial: 3 };
   expect(describeChanges(findChanges(saved, newer, { keys: ['b', 'c'], keySerial: 2 }))).toEqual([
@@ -25,7 +25,7 @@ test('what any later inventory has gained is named once', () => {
   ]);
 });
 
-test('a backup of an earlier version, which names no packages, lacks none', () => {
+test('an older backup that records no packages is not reported as lacking any', () => {
   expect(describeChanges(findChanges(store({}), { packages: ['p'], keySerial: 4 }))).toEqual([]);
 });
 

@@ -40,11 +40,11 @@ const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second])
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('judge', () => {
-  test('a tie holds', () => {
+  test('equal positions satisfy the rule', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
-  test('one too many is a violation that names both sides, their values and the difference', () => {
+  test('a position one too high is a violation that names both sides, their values and the difference', () => {
     const violations = ['reader (read 9007199254740993) is 1 ahead of source (written 9007199254740992): it forks'];
     const verdict = judged([reader(2n ** 53n + 1n), source(2n ** 53n)]);
     expect(verdict).toMatchObject({ status: 'violated', violations, comparisons: [{ difference: '1' }] });
@@ -72,7 +72,7 @@ describe('judge', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('a source that one law compared need not be compared by every other', () => {
+  test('a source compared by one invariant need not be compared by the others', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -103,7 +103,7 @@ describe('judge', () => {
     });
   });
 
-  test('one component alone, and what no law binds, need no proof', () => {
+  test('a single component, or one without invariants, needs no comparison', () => {
     expect(judged([source(1n)]).status).toBe('proven');
     expect(judged([reader(1n), source(1n), { component: 'volume', role: 'volume' }]).status).toBe('proven');
   });
@@ -122,7 +122,7 @@ describe('identities', () => {
   const both = (a: ComponentReading, b: ComponentReading) =>
     evaluateInvariants({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
 
-  test('that differ are a violation naming both', () => {
+  test('differing identities are a violation that names both', () => {
     const violations = ['keys belongs to PAR::a, but node to PAR::b'];
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::b'))).toMatchObject({ status: 'violated', violations });
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::a')).status).toBe('proven');
@@ -136,7 +136,7 @@ describe('identities', () => {
   });
 });
 
-describe('laws, for any readings', () => {
+describe('properties, for any positions', () => {
   const value = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n });
   const scope = fc.constantFrom('x', 'y');
   const side = (role: string, name: string) =>
@@ -175,7 +175,7 @@ describe('laws, for any readings', () => {
     );
   });
 
-  test('a verdict is a document: it passes its own schema, and says the same twice', () => {
+  test('a verdict passes its own schema, and is deterministic', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const verdict = judged(given);
@@ -223,16 +223,16 @@ describe('components that name their source', () => {
     });
   };
 
-  test('are compared with that one alone, and a source without a reader is no doubt', () => {
+  test('are compared only with that source, and a source without readers is fine', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('or with all, if they name none', () => {
+  test('components that name no source are compared with all', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('are in doubt if that one could not be read', () => {
+  test('the result is unknown if the named source could not be read', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

@@ -116,7 +116,7 @@ describe('retention', () => {
   });
 });
 
-describe('laws, for any history and policy', () => {
+describe('properties, for any history and policy', () => {
   const history = fc
     .array(
       fc.record({

@@ -16,7 +16,7 @@ const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot
 
 describe('the scheduled time of a run', () => {
   test.each(['2026-11-21T08:00:00Z', '2026-11-21T08:00:00.000Z', '2026-11-21T09:00:00+01:00', '2026-11-21T08:00Z'])(
-    'that a schedule writes as %s is the one that this machine would name',
+    'the schedule’s time %s is the same as a local run would use',
     (time) => expect(slotOf(time)).toBe('2026-11-21T08:00:00Z'),
   );
 
@@ -32,7 +32,7 @@ describe('the scheduled time of a run', () => {
     ),
   );
 
-  test('may be an id when a person asks, but not one that a key cannot hold', () => {
+  test('a manual run may have an id, if it is valid in an object key', () => {
     expect(slotOf('before-the-upgrade', 'pre-upgrade')).toBe('before-the-upgrade');
     expect(() => slotOf('a/b', 'manual')).toThrow(expect.objectContaining({ name: 'NotASlot' }));
   });

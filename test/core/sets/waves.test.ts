@@ -24,11 +24,11 @@ const placed = (role: string, source?: SourceIdentity, component = role): Captur
 const components = (...roles: string[]): CaptureComponent[] => roles.map((role) => placed(role));
 
 describe('waves', () => {
-  test('puts what nothing orders side by side, in the order of the config', () => {
+  test('runs unordered components in parallel, in config order', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
-  test('orders through a role that no component plays', () => {
+  test('keeps the order through a role that has no component', () => {
     const plan = sortIntoWaves(
       components('sequencer', 'app'),
       ordering(['app', 'participant'], ['participant', 'sequencer']),
@@ -46,7 +46,7 @@ describe('waves', () => {
     expect(plan.reasons['scan']).toBe('nothing has to be captured before it');
   });
 
-  test('names a cycle from its start to its start', () => {
+  test('reports a cycle with its full path', () => {
     const order = ordering(['app', 'participant'], ['participant', 'mediator'], ['mediator', 'app']);
     expect(() => sortIntoWaves(components('app'), order)).toThrow(
       new CyclicOrder(['app', 'participant', 'mediator', 'app']),
@@ -66,7 +66,7 @@ describe('waves', () => {
     expect(() => sortIntoWaves([], ordering(['app', 'wallet']))).toThrow('the order names the role "wallet"');
   });
 
-  test('does not take what every object has for a role', () => {
+  test('does not mistake built-in object properties for roles', () => {
     expect(() => sortIntoWaves([placed('constructor')], ordering())).toThrow(UnknownComponent);
   });
 });
@@ -101,14 +101,14 @@ describe('sources', () => {
     placed('sequencer', instance('prod')),
   ];
 
-  test('they are refused, from either side, if another instance must be captured between them', () => {
+  test('components on one instance are refused if another instance must be backed up between them', () => {
     expect(() => sortIntoWaves(between, order)).toThrow(SharedSource);
     expect(() => sortIntoWaves(between.toReversed(), order)).toThrow(
       'taken for app, but sequencer must come after participant',
     );
   });
 
-  test('that is allowed if everything is captured at one moment; one database for two stays refused', () => {
+  test('that is allowed for a simultaneous backup, but one database for two components is not', () => {
     expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
     expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),
@@ -131,7 +131,7 @@ describe('sources', () => {
   });
 });
 
-describe('laws, for every graph', () => {
+describe('properties, for every graph', () => {
   const size = 9;
   const names = Array.from({ length: size }, (_, i) => `r${i}`);
   const roles = Object.fromEntries(names.map((name) => [name, {}]));

@@ -47,7 +47,7 @@ describe('the number of backups that are kept', () => {
   const periods = [2 * HOUR, 4 * HOUR, 5 * HOUR, 24 * HOUR, 7 * 24 * HOUR];
   const cases = policies.flatMap((keep) => periods.map((every) => ({ keep, every })));
 
-  test.each(cases)('is counted closely, and never too low: $keep every $every s', ({ keep, every }) => {
+  test.each(cases)('the count is close, and never too low: $keep every $every s', ({ keep, every }) => {
     for (const [day, real] of keptInFact(36, every, keep).entries()) {
       if (real === undefined) continue;
       const counted = countSetsAfterDays(day + 1, every, keep);

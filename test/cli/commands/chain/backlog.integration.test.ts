@@ -27,12 +27,12 @@ async function backUpToBlock5(): Promise<void> {
   expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 5 }, warnings: [] });
 }
 
-describe('a node that answers and keeps every new block from being exported', () => {
+describe('a responding node that blocks the export of all new blocks', () => {
   test.each([
     ['a validator', () => [at(17), at(17), at(5)], 'blocks 6 to 17 are not backed up; bank-2 stands still'],
     ['the monitor', () => [at(5), at(5), at(6)], 'the monitor stays at block 5, while bank-2 is at block 6'],
     ['a validator on another branch', () => [at(17), at(20, fork), at(17)], /bank-1 has 0x\w+ for block 6: it is on/],
-  ])('fails the run and doctor by name: %s', async (_, nodes, text) => {
+  ])('fails the run and doctor with a named error: %s', async (_, nodes, text) => {
     await backUpToBlock5();
     await network.start(nodes());
     const error = { name: 'ConsensusStalled', message: expect.stringMatching(text) };
@@ -48,7 +48,7 @@ describe('a node that answers and keeps every new block from being exported', ()
     expect((await network.run(2, 'backup')).json).toMatchObject({ head: { number: 6 }, warnings: [], backlog: null });
   });
 
-  test('is only named if `agreement` does without it', async () => {
+  test('is only reported if the `agreement` setting does not need it', async () => {
     await backUpToBlock5();
     await network.start([at(17), at(17), at(5)], 'agreement: 1');
     expect(await network.run(2, 'backup')).toMatchObject({
@@ -80,7 +80,7 @@ describe('a validator that does not answer', () => {
   });
 });
 
-test('QBFT nodes that all stand still at one block are named after an hour', async () => {
+test('QBFT nodes that are all stuck at one block are reported after an hour', async () => {
   const qbft = await buildToyChain([{}, { seal: buildQbftSeal() }]);
   await network.start([qbft, qbft]);
   await network.run(1, 'backup');
@@ -122,7 +122,7 @@ describe('the RPO of a chain', () => {
     expect((await network.run(101, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ rpoSeconds: 3600 }] });
   });
 
-  test('counts from the first block that is not final, once `finalized` stands still', async () => {
+  test('counts from the first non-final block once `finalized` stops advancing', async () => {
     await network.start([{ ...at(17), finalized: 9 }, at(17)]);
     expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 9 }, backlog: null });
     expect((await network.run(12, 'backup')).exit).toBe(0);

@@ -95,7 +95,7 @@ describe('the chain of a consortium', () => {
     }
   });
 
-  test('is handed out in the JSON of the service that consortia come from', async () => {
+  test('its history can be printed in Kaleido’s JSON format', async () => {
     await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     const result = await runCli(['history', '--format', 'kaleido'], { cwd });
     expect(JSON.parse(result.stdout)).toMatchObject({
@@ -115,7 +115,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('a validator that is down stalls the run, is named, and nothing appears', async () => {
+  test('a validator that is down stalls the run, is reported, and no backup appears', async () => {
     const [, , other] = nodes;
     await other?.[Symbol.asyncDispose]();
     nodes.pop();
@@ -135,14 +135,14 @@ describe('the chain of a consortium', () => {
     expect(verified.json()).toMatchObject({ status: 'unknown', chains: [], findings: [{ code: 'NOTHING_TO_PROVE' }] });
   });
 
-  test('a history is refused under a name that the vault does not hold', async () => {
+  test('`history` refuses a node name that is not in the vault', async () => {
     await cli('backup', '--slot', 'one');
     const result = await cli('history', '--node', 'consortiun', '--format', 'kaleido');
     expect(result.exit).toBe(2);
     expect(result.json()).toMatchObject({ error: { message: expect.stringContaining('no chain consortiun') } });
   });
 
-  test('an address that is mistyped is not shown: it may hold a key', async () => {
+  test('a mistyped address is not printed, since it may contain a key', async () => {
     const config = join(cwd, 'ledgerhold.yaml');
     const text = (await readFile(config, 'utf8')).replace(/monitor: .*/, 'monitor: { rpc: "htps://x/v3/sentinel" }');
     await writeFile(config, text);
@@ -152,7 +152,7 @@ describe('the chain of a consortium', () => {
     expect(stdout + stderr).not.toContain('sentinel');
   });
 
-  test('a flipped bit in a file is found by verify, by its name', async () => {
+  test('verify finds a flipped bit, and names the file', async () => {
     await cli('backup', '--slot', 'one');
     const file = join(cwd, 'vault/chain/consortium/one-block-8-15.rlp.zst');
     const bytes = await readFile(file);
@@ -164,7 +164,7 @@ describe('the chain of a consortium', () => {
     expect(JSON.stringify(verified.json())).toContain('chain/consortium/one-block-8-15.rlp.zst');
   });
 
-  test('with its genesis in the config: a block without a quorum is not stored, and verify --deep says who committed', async () => {
+  test('with a genesis, a block without a quorum is not stored, and verify --deep names the signers', async () => {
     const validators = await createMembers(4);
     const block = { protocol: 'qbft', validators } as const;
     const grown = await buildSealedChain(Array.from({ length: 20 }, () => block));
@@ -212,7 +212,7 @@ describe('the chain of a consortium', () => {
     expect(await audit('--quick', '--genesis', 'ours.json')).toEqual(says(2, 'cannot be used with --quick'));
   });
 
-  test('which Clique has reorganised is still committed by its signers', async () => {
+  test('a chain that Clique has reorganized still verifies against its signers', async () => {
     const signers = await createMembers(3);
     /** Each signer waits for another one; from `at` on, they take turns in the other direction. */
     const chain = (length: number, at: number) =>
@@ -266,14 +266,14 @@ describe('the chain of a consortium', () => {
     expect((await cli('doctor')).stdout).toContain('consortium is not enabled, and was not checked');
   });
 
-  test('whose validators are one node under two names is refused', async () => {
+  test('one node configured as two validators is refused', async () => {
     const file = join(cwd, 'ledgerhold.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replaceAll(nodes[2]?.url ?? '', nodes[1]?.url ?? ''));
     const refused = await cli('plan');
     expect([refused.exit, refused.stdout]).toEqual([2, expect.stringContaining('so they are one node')]);
   });
 
-  test('is planned without a call, and examined by doctor node by node', async () => {
+  test('plan contacts no node, and doctor checks each one', async () => {
     const planned = await cli('plan');
     expect(planned.json()).toMatchObject({
       code: 'PLANNED',

@@ -78,7 +78,7 @@ afterEach(async () => {
   await rm(cwd, { recursive: true, force: true });
 });
 
-describe('a history of another service', () => {
+describe('importing a chain’s history from another service', () => {
   test('is imported with its files, verified, and continued', async () => {
     const imported = await importing();
     expect(imported.json()).toMatchObject({ code: 'IMPORTED', head: { number: 19 }, leftOut: [] });
@@ -89,7 +89,7 @@ describe('a history of another service', () => {
     expect((await importing()).json()).toMatchObject({ error: { name: 'HistoryExists' } });
   });
 
-  test('that was broken off goes on where it ended', async () => {
+  test('an interrupted import continues where it stopped', async () => {
     const bytes = await readFile(fileOf(2));
     await rm(fileOf(2));
     expect((await importing()).json()).toMatchObject({ error: { name: 'FileUnreadable' } });
@@ -102,7 +102,7 @@ describe('a history of another service', () => {
     expect((await cli('verify', '--all', '--deep')).json()).toMatchObject({ code: 'PROVEN_DEEP' });
   });
 
-  test('is refused if the validators of the genesis have not committed its blocks', async () => {
+  test('is refused if the genesis validators did not sign its blocks', async () => {
     const config = join(cwd, 'ledgerhold.yaml');
     const text = await readFile(config, 'utf8');
     await writeFile(join(cwd, 'genesis.json'), JSON.stringify({ config: { qbft: {} } }));
@@ -110,7 +110,7 @@ describe('a history of another service', () => {
     expect((await importing()).json()).toMatchObject({ error: { name: 'SealsWrong' } });
   });
 
-  test('leaves out what it says is not of the chain', async () => {
+  test('skips files that the history marks as not canonical', async () => {
     listing.history.push({
       ...(listing.history[2] as Listing['history'][number]),
       file: 'old.rlp',

@@ -68,7 +68,7 @@ describe('backup of a chain that is deployed', () => {
     expect(here.node.requests).toEqual([]);
   });
 
-  test('that fails there ends with its name', async () => {
+  test('a failure on AWS is reported with its error name', async () => {
     fake.onStart = (execution) => execution.fail('ConsensusStalled', '{"errorMessage":"bank-a is behind"}');
     expect((await here.cli('backup')).json()).toMatchObject({
       error: { name: 'ConsensusStalled', message: 'bank-a is behind' },

@@ -42,7 +42,7 @@ describe('replaced blocks', () => {
     ['IBFT', ibft, {}],
     ['Raft', raft, {}],
     ['a chain with `finalized`', plain, { finalized: 17 }],
-  ])('of %s are a warning of the run', async (_, consensus, finality) => {
+  ])('replaced blocks of %s are a warning of the run', async (_, consensus, finality) => {
     const { later } = await backUpEarlier(consensus);
     await network.start([{ ...later, ...finality }, later]);
     expect(await network.run(2, 'backup')).toMatchObject({
@@ -58,7 +58,7 @@ describe('replaced blocks', () => {
     expect(json).toMatchObject({ replaced: null, warnings: [], orphaned: [expect.any(String), expect.any(String)] });
   });
 
-  test('are an alarm for a day, whatever runs follow, and stay in status and verify', async () => {
+  test('raise an alarm for a day despite later runs, and stay visible in status and verify', async () => {
     const { later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     const doctor = await network.run(2, 'doctor');
@@ -98,7 +98,7 @@ describe('replaced blocks', () => {
   });
 });
 
-test('a monitor below the history is waited for only if the validators still have its last block', async () => {
+test('a lagging monitor node is waited for only if the validators still have the last saved block', async () => {
   const { earlier, later } = await backUpEarlier(qbft);
   const old = { ...earlier, head: 4 };
   const rebuilding = { ...later, head: 7 };

@@ -61,13 +61,13 @@ describe('chain verify', () => {
     expect(stderr).toContain('a.rlp');
   });
 
-  test('puts files that are named in another order, as a shell does, into that of their blocks', async () => {
+  test('sorts the given files by block number, whatever their names', async () => {
     const { exit, json } = await verify('c.rlp.zst', 'a.rlp', 'b.rlp.gz');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({ files: [{ file: 'a.rlp' }, { file: 'b.rlp.gz' }, { file: 'c.rlp.zst' }] });
   });
 
-  test('takes all files of a folder, but for hidden ones', async () => {
+  test('reads all files of a folder except hidden ones', async () => {
     mkdirSync(join(cwd, 'export'));
     write('export/9.rlp', 0, 9);
     write('export/10.rlp', 10, 19);
@@ -79,7 +79,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('holds the files of a folder against the checksums beside them', async () => {
+  test('checks a folder’s files against the checksum files in it', async () => {
     const folder = join(cwd, 'summed');
     mkdirSync(folder);
     write('summed/1.rlp', 0, 9);
@@ -109,7 +109,7 @@ describe('chain verify', () => {
     expect((await verify('summed/SHA256SUMS')).exit).toBe(2);
   });
 
-  test('takes the files in a tar archive, and those beside it, as one history', async () => {
+  test('reads the files in a tar archive and those next to it as one history', async () => {
     execFileSync('tar', ['-C', cwd, '-czf', join(cwd, 'parts.tgz'), 'c.rlp.zst', 'a.rlp']);
     const { exit, json } = await verify('parts.tgz', 'b.rlp.gz');
     expect(exit).toBe(0);
@@ -128,7 +128,7 @@ describe('chain verify', () => {
     expect(json()).toMatchObject({ error: { name: 'TarEntryRefused', remedy: expect.stringContaining('Unpack') } });
   });
 
-  test('names a pipe as what it is', async () => {
+  test('reports a pipe as a pipe', async () => {
     execFileSync('mkfifo', [join(cwd, 'pipe')]);
     expect((await verify('pipe')).json()).toMatchObject({
       error: { name: 'OtherForm', message: expect.stringContaining('a pipe') },
@@ -143,7 +143,7 @@ describe('chain verify', () => {
     expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^PROVEN: 10 blocks in 1 file/);
   });
 
-  test('holds both ends to what is known of them', async () => {
+  test('checks the first and last block against the expected values', async () => {
     const nine = chain.hashes[9] ?? '';
     const nineteen = chain.hashes[19] ?? '';
     expect((await verify('b.rlp.gz', '--after', nine, '--expect-head', nineteen)).exit).toBe(0);
@@ -173,7 +173,7 @@ describe('chain verify', () => {
     ['a bomb', ['bomb.rlp.gz'], 'byte 0: no block begins here'],
     ['a changed byte', ['damaged.rlp'], 'block'],
     ['another rule than the chain’s', ['a.rlp', '--rule', 'ibft'], 'does not have the form of ibft'],
-  ])('ends with 1 for %s, and says where', async (_what, args, text) => {
+  ])('exits with 1 for %s, and says where', async (_what, args, text) => {
     const { exit, json } = await verify(...args);
     expect(exit).toBe(1);
     expect(json()).toMatchObject({ ok: false, code: 'VIOLATED' });
@@ -203,7 +203,7 @@ describe('chain verify', () => {
       'into a new file, with `besu blocks export --format=RLP` or `geth export`',
     ],
     ['-f it.age', Buffer.from('age-encryption.org/v1\n'), 'encrypted by age', "'./-f it.age'"],
-  ])('says of %s what it is and what to do, and not that it is damaged', async (name, bytes, is, remedy) => {
+  ])('identifies %s and gives a remedy, without calling it damaged', async (name, bytes, is, remedy) => {
     writeFileSync(join(cwd, name), bytes);
     const { exit, json } = await verify('a.rlp', `./${name}`);
     expect([exit, json()]).toMatchObject([
@@ -235,7 +235,7 @@ describe('chain verify', () => {
     expect([lacking.exit, lacking.json()]).toMatchObject([1, { files: [{ file: 'cut/chain.rlp.gz' }] }]);
   });
 
-  test('joins pieces with the names that `split` gives by itself', async () => {
+  test('joins parts with the default names of `split`', async () => {
     mkdirSync(join(cwd, 'split'));
     execFileSync('split', ['-n', '3', '../a.rlp'], { cwd: join(cwd, 'split') });
     expect((await verify('split')).json()).toMatchObject({ code: 'PROVEN', blocks: 10, files: [{ file: 'split/x' }] });
@@ -285,7 +285,7 @@ describe('chain verify', () => {
     [['a.rlp', '--after', '0x12'], 'UsageError'],
     [['a.rlp', '--rule', 'clique'], 'UsageError'],
     [[], 'UsageError'],
-  ])('ends with 2 for %j', async (args, name) => {
+  ])('exits with 2 for %j', async (args, name) => {
     const { exit, json } = await verify(...args);
     expect(exit).toBe(2);
     expect(json()).toMatchObject({ ok: false, error: { name } });
@@ -313,7 +313,7 @@ describe('chain verify --genesis', () => {
     genesis('no-genesis.json', {});
   });
 
-  test('says who committed the blocks, across files, and who never signed', async () => {
+  test('reports who signed the blocks across files, and who never signed', async () => {
     const args = ['chain', 'verify', '--genesis', 'genesis.json', 'sealed-2.rlp', 'sealed-1.tar'];
     const { stdout, exit } = await runCli(args, { cwd });
     expect(exit).toBe(0);
@@ -353,7 +353,7 @@ describe('chain verify --genesis', () => {
     });
   });
 
-  test('refuses the genesis of another chain, and a file that is none', async () => {
+  test('refuses another chain’s genesis, and a file that is not a genesis', async () => {
     const other = await verify('--genesis', 'other.json', 'sealed-1.rlp');
     expect(other.exit).toBe(1);
     expect(other.json()).toMatchObject({

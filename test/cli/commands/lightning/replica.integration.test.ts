@@ -36,7 +36,7 @@ async function started(args: readonly string[]) {
 }
 
 describe('lightning replica', () => {
-  test('says under which address and pin nodes find it, and keeps its key', async () => {
+  test('prints the address and certificate pin for nodes, and keeps its key', async () => {
     const key = generatePrivateKey();
     const args = [
       '--node',
@@ -60,7 +60,7 @@ describe('lightning replica', () => {
     await expect(second.ended).rejects.toThrow('stopped');
   });
 
-  test('waits for a vault, and begins with it on a new machine', async () => {
+  test('waits for a vault, and starts from it on a new machine', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'identity.txt'), identity);
     const key = generatePrivateKey();

@@ -102,7 +102,7 @@ async function ship(vault: string, version: number) {
 const statusOf = (replica: ReplicaStatus) => toStatusResult(evaluateReplicaStatus(replica));
 
 describe('lightning restore', () => {
-  test('brings the newest database to a new machine, and the old node can write no more', async () => {
+  test('restores the newest database on a new machine, and blocks writes by the old node', async () => {
     await setUp('new');
     expect(await on('new', 'restore')).toMatchObject({ code: 'RESTORED', version: NEWEST, lease: 2 });
     expect(channelsIn(fileOf('new'))).toBe(NEWEST - 1);
@@ -116,7 +116,7 @@ describe('lightning restore', () => {
     await plugin.close();
   });
 
-  test('never replaces a database, or puts one beside the journal of another', async () => {
+  test('never replaces a database, or writes one next to another’s journal', async () => {
     await setUp('new');
     for (const name of ['lightningd.sqlite3', 'lightningd.sqlite3-journal']) {
       writeFileSync(join(folderOf('new'), name), 'precious');
@@ -127,7 +127,7 @@ describe('lightning restore', () => {
     await old.append(addsChannel(NEWEST + 1));
   });
 
-  test('restores nothing while the replica is away, and only closes channels once it is given up', async () => {
+  test('restores nothing while the replica is unreachable, and only closes channels once it is declared lost', async () => {
     await setUp('new');
     await server.close();
     expect(await on('new', 'restore')).toMatchObject({ code: 'PLACE_AWAY', places: ['replica'] });
@@ -136,7 +136,7 @@ describe('lightning restore', () => {
     await startReplica();
   });
 
-  test('takes the spool of a node that could go on alone from wherever it is', async () => {
+  test('applies the spool of a node that ran without its replica, from any location', async () => {
     await old.allowSpool();
     await old.close();
     await setUp('new');
@@ -186,7 +186,7 @@ describe('lightning restore', () => {
   });
 });
 
-describe('a replica that has had a sign of a newer state', () => {
+describe('a replica that has seen evidence of a newer state', () => {
   const NEWER = NEWEST + 3;
 
   /** The old node's database, of this version. */
@@ -248,36 +248,33 @@ describe('a replica that has had a sign of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])(
-    '%s: restores nothing and takes no older database, also after a restart, until a snapshot',
-    async (_sign, give) => {
-      await give();
-      await old.close();
-      await server.close();
-      await startReplica();
-      await setUp('new');
-      expect(await on('new', 'status')).toMatchObject({ code: 'NOT_RESTORABLE', version: NEWEST, newerVersion: NEWER });
-      expect(await on('new', 'restore')).toMatchObject({
-        code: 'CLOSE_ONLY',
-        why: expect.stringContaining(`reached version ${NEWER}`),
-      });
-      old = await connect('old');
-      await expect(old.takeOver()).rejects.toThrow(`has reached version ${NEWER}`);
-      await expect(old.append(addsChannel(NEWEST + 1))).rejects.toThrow('this database is old');
-      await old.close();
-      writeDatabase(NEWER - 1);
-      expect((await on('old', 'check'))['problems']).toContainEqual(expect.stringContaining('the database is old'));
-      expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
-      writeDatabase(NEWER);
-      expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED' });
-      expect(await on('new', 'restore')).toMatchObject({
-        code: 'RESTORED',
-        version: NEWER,
-        isStopped: true,
-        warnings: [],
-      });
-    },
-  );
+  ])('%s: refuses restores and older databases, even after a restart, until a new snapshot', async (_sign, give) => {
+    await give();
+    await old.close();
+    await server.close();
+    await startReplica();
+    await setUp('new');
+    expect(await on('new', 'status')).toMatchObject({ code: 'NOT_RESTORABLE', version: NEWEST, newerVersion: NEWER });
+    expect(await on('new', 'restore')).toMatchObject({
+      code: 'CLOSE_ONLY',
+      why: expect.stringContaining(`reached version ${NEWER}`),
+    });
+    old = await connect('old');
+    await expect(old.takeOver()).rejects.toThrow(`has reached version ${NEWER}`);
+    await expect(old.append(addsChannel(NEWEST + 1))).rejects.toThrow('this database is old');
+    await old.close();
+    writeDatabase(NEWER - 1);
+    expect((await on('old', 'check'))['problems']).toContainEqual(expect.stringContaining('the database is old'));
+    expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
+    writeDatabase(NEWER);
+    expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED' });
+    expect(await on('new', 'restore')).toMatchObject({
+      code: 'RESTORED',
+      version: NEWER,
+      isStopped: true,
+      warnings: [],
+    });
+  });
 
   test('copies the evidence of a newer state to the vault, so that it survives a rollback of the replica', async () => {
     await setBack(async () => {
@@ -292,7 +289,7 @@ describe('a replica that has had a sign of a newer state', () => {
     expect(await on('new', 'restore', '--vault', 'vault')).toMatchObject({ code: 'RESTORED', version: NEWER });
   });
 
-  test('refuses the restored database once the old node shows a newer one, until it gets that one', async () => {
+  test('refuses the restored database once the old node shows a newer one, until it receives that', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -303,7 +300,7 @@ describe('a replica that has had a sign of a newer state', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWER });
   });
 
-  test('lets a restored node go on that has run, and names an old one that went on alone', async () => {
+  test('lets a restored node that has run continue, and reports an old node that ran on alone', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -331,7 +328,7 @@ describe('a replica that has had a sign of a newer state', () => {
 });
 
 describe('lightning records', () => {
-  test('gives an old state to read, but none that lightningd could use', async () => {
+  test('exports an old state for reading, in a form that lightningd cannot use', async () => {
     const vault = join(cwd, 'vault');
     await ship(vault, NEWEST);
     const from = ['--node', 'shop', '--vault', vault, '--identity', 'identity.txt'];
@@ -348,7 +345,7 @@ describe('lightning records', () => {
     expect(statSync(join(cwd, 'old.sqlite3')).mode & 0o777).toBe(0o600);
   });
 
-  test('and the shipping before it name what is wrong in the command', async () => {
+  test('`records` and `ship` report invalid arguments', async () => {
     const to = ['--vault', join(cwd, 'vault'), '--recipient', 'age1bad', '--once'];
     expect(await on('old', 'ship', '--node', 'typo', '--folder', 'replica', ...to)).toMatchObject({
       code: 'USAGE_ERROR',
@@ -392,7 +389,7 @@ describe('lightning snapshot', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST });
   });
 
-  test('after damage to the log, takes no database that lacks a change which the log had', async () => {
+  test('after log damage, refuses a database that lacks a change from the log', async () => {
     await old.close();
     await server.close();
     truncateSync(join(cwd, 'replica/shop/1.log'), 20);
@@ -430,7 +427,7 @@ describe('lightning status', () => {
     [{ connected: false }, { exit: 4, code: 'NODE_AWAY' }],
     [{ version: undefined }, { exit: 3, code: 'NOTHING_YET' }],
     [{ failure: 'byte 7 does not start a complete write' }, { exit: 1, code: 'NOT_RESTORABLE' }],
-  ])('of %j ends with its own code', (more, outcome) => {
+  ])('status of %j has its own exit code', (more, outcome) => {
     const { version, ...rest } = { ...found, ...more };
     expect(statusOf({ ...rest, ...(version !== undefined && { version }) })).toMatchObject(outcome);
   });
@@ -441,7 +438,7 @@ describe('lightning status', () => {
     expect(text[1]).toContain('Keep the node running');
   });
 
-  test('names what is damaged in the vault, and says once it was shipped again', () => {
+  test('reports damage in the vault, and reports when it was uploaded again', () => {
     const damage = { entries: ['entry 3 is missing'], foundAt: '2026-01-02T00:00:00Z' };
     const vault = { url: 's3://backups', checkedAt: '2026-01-02T00:00:00Z', newest: 5, next: 2, damage };
     const { text, ...outcome } = statusOf({ ...found, vault });

@@ -163,7 +163,7 @@ describe('lightning setup and check', () => {
     lightningd.close();
   });
 
-  test('check only says so if the replica does not answer', async () => {
+  test('check only warns if the replica does not answer', async () => {
     await setUp();
     await replica?.close();
     replica = undefined;

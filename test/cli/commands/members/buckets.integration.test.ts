@@ -50,7 +50,7 @@ async function opened(vault: Config['vault'], destination = ON_AWS) {
 const given = { AccessKeyId: 'of-the-role', SecretAccessKey: 's', SessionToken: 't', Expiration: new Date(4e12) };
 
 describe('a member’s bucket on AWS, delivered to from one machine', () => {
-  test('is gone to as the delivery role, narrowed to its prefix, and never as who runs this', async () => {
+  test('is accessed as the delivery role limited to its prefix, never as the current user', async () => {
     sts.on(AssumeRoleCommand).resolves({ Credentials: given });
     const destination = await opened({ s3: OURS });
     expect(await destination.check()).toEqual([]);
@@ -67,7 +67,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     expect(s3.log.length).toBeGreaterThan(3);
   });
 
-  test('is called off where the role is not to be had, and no member is to blame', async () => {
+  test('delivery stops without blaming the member if the role cannot be assumed', async () => {
     sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('not authorized'), { name: 'AccessDenied' }));
     const destination = await opened({ s3: OURS });
     await expect(destination.check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
@@ -78,7 +78,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     { folder: './vault' },
     { s3: { bucket: 'vault', region: 'eu-central-1' } },
     { s3: { ...OURS, endpoint: 'http://127.0.0.1:9' } },
-  ])('from the vault %j is refused before any call: nobody knows whose role it lets in', async (vault) => {
+  ])('delivery from the vault %j is refused before any call, since the allowed role is unknown', async (vault) => {
     const destination = await opened(vault);
     const named = { name: 'OperatorAccountMissing', kind: 'usage', remedy: expect.stringContaining('docs/deliver.md') };
     await expect(destination.check()).rejects.toMatchObject(named);
@@ -89,7 +89,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
   });
 });
 
-test('a bucket of another S3 server is gone to as who runs this: roles are AWS’s', async () => {
+test('a bucket on another S3 server is accessed as the current user, since roles exist only on AWS', async () => {
   const destination = await opened({ folder: './vault' }, { ...ON_AWS, endpoint: s3.endpoint });
   expect(await destination.check()).toEqual([]);
   expect(s3.log[0]?.headers['authorization']).toContain('Credential=of-this-machine/');
@@ -106,7 +106,7 @@ test.each(['bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const)(
   },
 );
 
-describe('a bucket is refused when it is registered', () => {
+describe('registering a bucket', () => {
   const loaded = (vault: Config['vault']) =>
     ({
       config: { vault },
@@ -120,30 +120,30 @@ describe('a bucket is refused when it is registered', () => {
     [{ s3: { bucket: 'vault' } }, { endpoint: 'https://s3.bank' }],
     [{ s3: { bucket: 'vault', endpoint: 'https://s3.bank/' } }, {}],
     [{ s3: { bucket: 'vault', endpoint: 'http://127.0.0.1:9000' } }, { endpoint: 'http://localhost:9000' }],
-  ])('that is the vault’s own: %j and %j', (vault, more) => {
+  ])('refuses the vault’s own bucket: %j and %j', (vault, more) => {
     expect(() => resolveDestination(loaded(vault), 'bank-a', { ...flags, ...more })).toThrow('own bucket');
   });
 
-  test.each(['auto', 'fr-par', 'garage'])('in a region %s on AWS, and not on a server that calls it so', (region) => {
+  test.each(['auto', 'fr-par', 'garage'])('refuses the Region %s on AWS, but not on another server', (region) => {
     const meant = (more: object) =>
       resolveDestination(loaded({ folder: '/vault' }), 'bank-a', { ...flags, region, ...more });
     expect(() => meant({})).toThrow('--region: write a Region as in eu-central-1');
     expect(meant({ endpoint: 'https://s3.member' })).toMatchObject({ region });
   });
 
-  test('and not for its name alone, on another server', () => {
+  test('accepts a bucket of the same name on another server', () => {
     const elsewhere = { ...flags, endpoint: 'https://s3.member' };
     expect(resolveDestination(loaded({ s3: { bucket: 'vault' } }), 'bank-a', elsewhere)).toMatchObject({
       bucket: 'vault',
     });
   });
 
-  test.each(['cn-north-1', 'us-gov-west-1'])('that is in %s, of another partition', (region) => {
+  test.each(['cn-north-1', 'us-gov-west-1'])('refuses a bucket in %s, of another partition', (region) => {
     const meant = () => resolveDestination(loaded({ folder: '/v' }), 'bank-a', { ...flags, region });
     expect(meant).toThrow('another partition');
   });
 
-  test('but not one in the partition of the operator, such as China', () => {
+  test('accepts a bucket in the operator’s own partition, such as China', () => {
     const inChina = loaded({ s3: { bucket: 'ours', region: 'cn-north-1' } });
     const region = 'cn-northwest-1';
     expect(resolveDestination(inChina, 'bank-a', { ...flags, region })).toMatchObject({ region });

@@ -98,7 +98,7 @@ describe('members of a deployed network', () => {
       return found !== undefined && isDeliveryDue(found, new Date());
     };
 
-    test('are tried by the delivery that is started, and not when their next try would be', async () => {
+    test('a manual delivery retries failed members without waiting for their backoff', async () => {
       await cli('members', 'add', 'bank-a', '--deliver');
       await check([]);
       expect(await fail('bank-a')).toBe(false);
@@ -106,7 +106,7 @@ describe('members of a deployed network', () => {
       expect(await isDueNow('bank-a')).toBe(true);
     });
 
-    test('are tried at once on this machine where they are named, and else in their time', async () => {
+    test('a local delivery retries named members at once, and the others after their backoff', async () => {
       await cli('members', 'add', 'bank-b', '--deliver');
       expect(await fail('bank-b')).toBe(false);
       expect((await cli('deliver')).json()).toMatchObject({ members: [{ outcome: 'later' }] });
@@ -115,7 +115,7 @@ describe('members of a deployed network', () => {
     });
   });
 
-  test('that are suspended are resumed once a check has found nothing, and not before', async () => {
+  test('a suspended member is resumed only after a clean check', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([{ name: 'OVERWRITABLE', message: 'm', remedy: 'r' }]);
     const asked = await cli('members', 'resume', 'bank-a');
@@ -128,7 +128,7 @@ describe('members of a deployed network', () => {
     expect((await cli('members', 'resume', 'bank-a')).json()).toMatchObject({ code: 'ACTIVE' });
   });
 
-  test('that are paused and go on are delivered to at once, and no pause starts anything', async () => {
+  test('unpausing a member starts a delivery at once, and pausing starts none', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     const started = starts();
@@ -139,7 +139,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toEqual([...started, 'bank-a_5']);
   });
 
-  test('are looked at after each change of a minute, and once for what changes nothing', async () => {
+  test('each change within a minute starts a check, and repeats without a change start only one', async () => {
     for (let n = 0; n < 2; n += 1) {
       const execution = expect.stringMatching(/:execution:ledgerhold-acme_Deliveries:bank-a_\d{8}T\d{4}_2$/);
       expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({
@@ -187,7 +187,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toHaveLength(before.length + 1);
   });
 
-  test('that have folders are delivered to from this machine, beside the start of the others', async () => {
+  test('members with folders are delivered to locally, while AWS serves the others', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     expect((await cli('members', 'add', 'bank-b', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });

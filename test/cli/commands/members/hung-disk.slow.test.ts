@@ -61,7 +61,7 @@ test('a member with a hung disk is reported by name, and the program exits despi
   expect(MEMBERS.map(whole)).toEqual([true, true, false]);
 });
 
-test('a second Ctrl-C ends the program though threads of it hang', async () => {
+test('a second Ctrl-C ends the program even with hung threads', async () => {
   const { child, ended } = deliver(1);
   while (!(whole('bank-a') && whole('bank-b'))) await sleep(50);
   child.kill('SIGINT');

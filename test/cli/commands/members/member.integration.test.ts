@@ -98,7 +98,7 @@ test('the template names the role of an operator in a further Region', async () 
   });
 });
 
-test('a failed or missing check, a suspension and a lag are no success, and each has a next step', async () => {
+test('a failed or missing check, a suspension and a lag each fail with a next step', async () => {
   expect((await run(['register', ...BUCKET], () => api.later(301))).exit).toBe(3);
   const failed = await run(['check'], () => failCheck('OVERWRITABLE'));
   expect([failed.exit, failed.stdout]).toEqual([1, expect.stringMatching(/OVERWRITABLE +it is so[^]*member check/)]);

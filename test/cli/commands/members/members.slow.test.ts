@@ -38,7 +38,7 @@ beforeEach(async () => {
 afterEach(async () => fixture[Symbol.asyncDispose]());
 
 describe('members of a network on one machine', () => {
-  test('are registered, filled, and hold a vault of their own that verifies with the public key alone', async () => {
+  test('registered members receive a copy that verifies with only the public key', async () => {
     const added = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     expect(added.json()).toMatchObject({ ok: true, code: 'CHECKED', environmentBackupTarget: false });
     expect((await cli('deliver')).json()).toMatchObject({ code: 'NOBODY_TO_DELIVER_TO' });
@@ -51,7 +51,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ ok: true, code: 'PROVEN' });
   });
 
-  test('registered as they are already are checked, and go on as targets', async () => {
+  test('registering an unchanged member checks it, and keeps delivering', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const again = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
@@ -62,7 +62,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('registered `--again` are given all that is missing, and what is there stays as it is', async () => {
+  test('`--again` delivers all missing files, and leaves existing ones unchanged', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const files = join(shareOf('bank-a'), 'chain/consortium');
@@ -87,7 +87,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('that are removed keep what they have, and get nothing further', async () => {
+  test('a removed member keeps its files, and gets no new ones', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const before = await readdir(join(shareOf('bank-a'), 'chain/consortium'));
@@ -97,7 +97,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'resume', 'bank-a')).json()).toMatchObject({ error: { name: 'MemberActRefused' } });
   });
 
-  test('whose disk is not mounted are refused by name, and nothing is put where it should be', async () => {
+  test('a member whose disk is not mounted is refused, and nothing is written to the mount point', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await rename(join(fixture.cwd, 'bank-a'), join(fixture.cwd, 'away'));
     await mkdir(join(fixture.cwd, 'bank-a'));
@@ -114,7 +114,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('deliver')).json()).toMatchObject({ code: 'DELIVERED' });
   });
 
-  test('whose folder was emptied are not made whole by a look at it: the canary is left once', async () => {
+  test('checking an emptied folder does not hide the loss, since the test file is written only once', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     await rm(join(fixture.cwd, 'bank-a'), { recursive: true });
@@ -133,7 +133,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('a file that a member has changed is TAMPERED at the next fill, and stays as it is', async () => {
+  test('a file that a member changed is TAMPERED at the next delivery, and is not overwritten', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('members', 'add', 'bank-b', '--folder', 'bank-b', '--deliver');
     await cli('deliver');
@@ -202,7 +202,7 @@ describe('members of a network on one machine', () => {
     expect(after).toMatch(/bank-b {2}active\n +delivered +3 files, \d+ objects, /);
   });
 
-  test('of which one is not as it was written are DAMAGED in status, and named', async () => {
+  test('a member with an altered registration is DAMAGED in status', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     await writeFile(join(fixture.cwd, 'vault/members/bank-a/00000002.json'), '{}');
     expect((await cli('status')).json()).toMatchObject({
@@ -211,7 +211,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('are given their receipts, each with a signature that verifies with the public key alone', async () => {
+  test('each member gets its receipts, whose signatures verify with only the public key', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     expect((await cli('members', 'receipts', 'bank-a')).json()).toMatchObject({ code: 'NO_RECEIPTS', receipts: [] });
     await cli('deliver');
@@ -249,7 +249,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'receipts', 'bank-x')).json()).toMatchObject({ error: { name: 'UsageError' } });
   });
 
-  test('are given the proofs of what was read back, beside their receipts and signed like these', async () => {
+  test('each member gets signed read-back results with its receipts', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const vault = createFolderVault(join(fixture.cwd, 'vault'));
@@ -308,7 +308,7 @@ describe('members of a network on one machine', () => {
     expect(await readdir(join(fixture.cwd, 'vault'))).not.toContain('members');
   });
 
-  test('a folder that another member has, also by a link, is refused, and is free once that one has left', async () => {
+  test('another member’s folder is refused, even through a link, until that member leaves', async () => {
     await cli('members', 'add', 'bank-b', '--folder', 'bank-b');
     await symlink(join(fixture.cwd, 'bank-b'), join(fixture.cwd, 'link'));
     for (const folder of ['bank-b', 'link']) {
@@ -330,7 +330,7 @@ describe('members of a network on one machine', () => {
     return { exit: 'code' in ended ? ended.code : 0, json: JSON.parse(last) as object };
   };
 
-  test('a bucket that was emptied is found by its next check, and filled once it is registered again', async () => {
+  test('the next check finds an emptied bucket, which is refilled after registering again', async () => {
     const before = { ...process.env };
     const s3 = await startFaultyS3();
     s3.memory.allows = isAllowedAddOnly;
@@ -389,7 +389,7 @@ describe('members of a network on one machine', () => {
     }
   });
 
-  test('a folder that is missing fails its check, and gets nothing until it is there', async () => {
+  test('a missing folder fails its check, and gets nothing until it exists', async () => {
     const added = await cli('members', 'add', 'bank-a', '--folder', 'nowhere', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_FAILED', check: { faults: [{ name: 'NO_SUCH_FOLDER' }] } });
     expect(added.exit).toBe(1);
@@ -398,7 +398,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'check', 'bank-a')).json()).toMatchObject({ code: 'CHECKED' });
   });
 
-  test('registering again and again ends with a refusal, and can be done the next day', async () => {
+  test('too many registrations in a day are refused until the next day', async () => {
     for (let n = 0; n < 10; n++) await cli('members', 'add', 'bank-a', '--folder', n % 2 === 0 ? 'bank-b' : 'bank-c');
     const refused = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     expect(refused.json()).toMatchObject({ error: { name: 'TooManyActs' } });

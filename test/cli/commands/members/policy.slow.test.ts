@@ -191,17 +191,17 @@ describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind
     ]);
   });
 
-  test('lets the delivery role add what is new under the prefix, and the member rule', async () => {
+  test('lets the delivery role add new objects under the prefix, and gives the member full control', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
   });
 
-  test('lets nobody else, and the role do nothing else', async () => {
+  test('allows nobody else, and allows the role nothing else', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
   });
 
-  test('gives the role no more where a wider statement stands beside it', async () => {
+  test('gives the role no more even next to a broader statement', async () => {
     const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
     expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
     expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
@@ -236,7 +236,7 @@ describe('the key that a template makes', () => {
   ];
 
   test.each(TEMPLATES.filter(([kind]) => kind !== 'json'))(
-    'by the one for %s is the member’s, and ours through S3 for this bucket',
+    'the key in the template for %s is the member’s, and we may use it only through S3 for this bucket',
     async (kind, parse, _plainly, fully) => {
       const { keyPolicy = { Version: '2012-10-17', Statement: [] } } = await reads(parse, ['--for', kind, ...fully]);
       expect((await evaluateCases(keyPolicy, MAY)).denied).toEqual([]);
@@ -246,7 +246,7 @@ describe('the key that a template makes', () => {
 });
 
 describe('the Terraform module', () => {
-  test('closes the bucket, keeps versions, locks, and aborts what stays unfinished', async () => {
+  test('blocks public access, keeps versions, locks objects, and aborts unfinished uploads', async () => {
     const { blocks } = parseTerraformModule((await cli('--for', 'terraform', ...BANK_C, ...ALL)).stdout);
     const of = (type: string) => blocks[`resource.${type}.ledgerhold`];
     expect(of('aws_s3_bucket')).toMatchObject({
@@ -294,13 +294,13 @@ function hasTerraform(): boolean {
 }
 
 describe('ledgerhold members policy', () => {
-  test('prints the template alone, for the bucket of the configuration', async () => {
+  test('prints only the template, for the configured bucket', async () => {
     const { exit, stdout, stderr } = await cli('--for', 'json', '--member', 'bank-a');
     expect({ exit, stderr }).toEqual({ exit: 0, stderr: '' });
     expect(JSON.stringify(JSON.parse(stdout))).toContain('arn:aws:s3:::bank-a-ledger/ledgerhold/acme/bank-a/*');
   });
 
-  test('takes the only member where there is one', async () => {
+  test('uses the only member if none is named', async () => {
     await writeFile(join(cwd, 'one.yaml'), CONFIG.replace(/^ {2}- \{ id: bank-f.*$/m, ''));
     const { json } = await cli('--for', 'terraform', '--config', 'one.yaml', '--json');
     expect(json()).toMatchObject({ ok: true, member: 'bank-a', bucket: 'bank-a-ledger' });
@@ -321,7 +321,7 @@ describe('ledgerhold members policy', () => {
     });
   });
 
-  test('lets in the role of the Region, where names have it, and makes another bucket and stack', async () => {
+  test('with Regional names, admits that Region’s role and uses another bucket and stack', async () => {
     const further = CONFIG.replace(`region: ${REGION} }`, 'region: us-east-1, regionInNames: true }');
     await writeFile(join(cwd, 'further.yaml'), further);
     const ours = role(OPERATOR, 'ledgerhold-acme_us-east-1_Delivery');
@@ -339,7 +339,7 @@ describe('ledgerhold members policy', () => {
     expect(formed.Resources.Bucket.Properties.BucketNamePrefix).toBe('ledgerhold-us-east-1-acme-bank-c');
   });
 
-  test('says what a key that was there before has to allow, since a template does not touch it', async () => {
+  test('says what an existing key must allow, since the template does not change it', async () => {
     const args = ['--for', 'cloudformation', ...BANK_C, '--kms', KEY];
     const { keyStatement } = (await cli(...args, '--json')).json();
     expect((await cli(...args)).stderr).toContain(JSON.stringify(keyStatement));
@@ -359,7 +359,7 @@ describe('ledgerhold members policy', () => {
     ['a member that no prefix can be of', ['--member', 'bank/c'], '--member'],
     ['a member with a folder', ['--member', 'bank-f'], 'bank-f has a folder'],
     ['nobody, of several', [], 'has 2 members'],
-  ])('refuses %s by name', async (_what, args, named) => {
+  ])('refuses %s with a named error', async (_what, args, named) => {
     const { exit, stdout, stderr } = await cli('--for', 'cdk', ...args);
     expect({ exit, stdout }).toEqual({ exit: 2, stdout: '' });
     expect(stderr).toContain(named);
@@ -369,13 +369,13 @@ describe('ledgerhold members policy', () => {
     [[], '--bucket'],
     [[...NAMED, '--kms'], '--kms ARN'],
     [[...NAMED, '--object-lock-days', '3'], '--object-lock-days'],
-  ])('gives no policy alone with %j, which says not enough or too much', async (args, named) => {
+  ])('refuses to print only the policy with %j', async (args, named) => {
     const { exit, stderr } = await cli('--for', 'json', ...BANK_C, ...args);
     expect(exit).toBe(2);
     expect(stderr).toContain(named);
   });
 
-  test('holds a bucket against the account of a member that registers it itself', async () => {
+  test('checks that a self-registered bucket is in the member’s account', async () => {
     await writeFile(join(cwd, 'itself.yaml'), CONFIG.replace(`, bucket: bank-a-ledger, region: ${REGION}`, ''));
     const args = ['--for', 'cdk', '--config', 'itself.yaml', '--member', 'bank-a'];
     expect((await cli(...args)).exit).toBe(0);
@@ -388,7 +388,7 @@ describe('ledgerhold members policy', () => {
     expect((await cli('--for', 'cdk', ...BANK_C)).stderr).toContain('no member bank-c yet');
   });
 
-  test('needs to know the account that the delivery comes from', async () => {
+  test('needs the account that deliveries come from', async () => {
     await writeFile(join(cwd, 'nowhere.yaml'), CONFIG.replace(/^aws: .*$/m, ''));
     const { exit, stderr } = await cli('--for', 'cdk', '--member', 'bank-a', '--config', 'nowhere.yaml');
     expect(exit).toBe(2);
@@ -396,7 +396,7 @@ describe('ledgerhold members policy', () => {
   });
 });
 
-test('for a bucket on another S3 server: what its user may do there, and what it cannot hold', async () => {
+test('for another S3 server, prints the user’s permissions and what cannot be enforced', async () => {
   const there = ['--member', 'bank-c', '--endpoint', 'https://s3.bank-c.example', '--bucket', 'ledger'];
   const { exit, stdout, stderr } = await cli('--for', 'json', ...there);
   expect(exit).toBe(0);

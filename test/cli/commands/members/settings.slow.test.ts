@@ -33,7 +33,7 @@ const sealAnother = async () => {
 };
 
 describe('the operator changes a member’s settings', () => {
-  test('that it pauses, which suspends nothing, and goes on with exactly what is missing', async () => {
+  test('pausing does not suspend a member, and resuming delivers exactly what is missing', async () => {
     await cli('deliver');
     expect((await cli('members', 'set', 'bank-a', '--no-target')).json()).toMatchObject({
       ok: true,
@@ -49,7 +49,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await filesOf('another')).toHaveLength(1);
   });
 
-  test('the chains that go to it, and every one again', async () => {
+  test('a member’s chains can be limited, and reset to all', async () => {
     await sealAnother();
     const narrowed = await cli('members', 'set', 'bank-a', '--chains', 'another');
     expect(narrowed.json()).toMatchObject({ code: 'ACTIVE', environmentBackupTarget: true, chains: ['another'] });
@@ -66,7 +66,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await filesOf('consortium')).toHaveLength(3);
   });
 
-  test('what it is already, and no version is written', async () => {
+  test('an unchanged setting writes no new version', async () => {
     const before = await versions();
     expect((await cli('members', 'set', 'bank-a', '--target', '--all-chains')).json()).toMatchObject({
       code: 'ACTIVE',
@@ -82,7 +82,7 @@ describe('the operator changes a member’s settings', () => {
     [['bank-a', '--chains', '../sets'], 'UsageError', 2],
     [['bank-a', '--chains', 'consortium', '--all-chains'], 'UsageError', 2],
     [['bank-x', '--no-target'], 'UsageError', 2],
-  ] as const)('by %j, is refused as %s, and nothing is written', async (args, name, exit) => {
+  ] as const)('%j is refused as %s, and nothing is written', async (args, name, exit) => {
     const before = await versions();
     const refused = await cli('members', 'set', ...args);
     expect(refused.json()).toMatchObject({ ok: false, error: { name } });
@@ -90,7 +90,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await versions()).toBe(before);
   });
 
-  test('nothing once it has left; and a suspension is not ended by it', async () => {
+  test('settings cannot be changed after a member left, and do not end a suspension', async () => {
     await cli('members', 'suspend', 'bank-a');
     expect((await cli('members', 'set', 'bank-a', '--target')).json()).toMatchObject({ code: 'SUSPENDED' });
     await cli('members', 'remove', 'bank-a');
@@ -106,7 +106,7 @@ describe('bad input', () => {
     ['no name', '', 'UsageError', 2],
     ['a folder in the place of a receipt', 'taken', 'FileExists', 2],
     ['a pipe in the place of a receipt', 'piped', 'FileExists', 2],
-  ])('receipts are not written into %s, by name and at once', async (_, out, name, exit) => {
+  ])('writing receipts into %s fails at once with a named error', async (_, out, name, exit) => {
     await mkdir(join(fixture.cwd, 'taken/00000001.json'), { recursive: true });
     await mkdir(join(fixture.cwd, 'piped'));
     execFileSync('mkfifo', [join(fixture.cwd, 'piped/00000001.json')]);
@@ -125,7 +125,7 @@ describe('bad input', () => {
   );
 });
 
-test('the same destination is registered again by the name of the member alone', async () => {
+test('the member’s name is enough to register the same destination again', async () => {
   await cli('deliver');
   expect((await cli('members', 'add', 'bank-a', '--again', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
   expect((await cli('deliver')).json()).toMatchObject({ members: [{ outcome: 'whole', objects: expect.any(Number) }] });

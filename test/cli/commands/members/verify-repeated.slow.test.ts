@@ -34,8 +34,8 @@ type VerifyResult = { readonly findings: readonly { readonly code: string; reado
 const getFindings = ({ json }: Awaited<ReturnType<typeof verify>>) => (json() as unknown as VerifyResult).findings;
 const codes = (result: Awaited<ReturnType<typeof verify>>) => getFindings(result).map(({ code }) => code);
 
-describe('a member that comes again', () => {
-  test('finds nothing in a history that has grown, and remembers how far it came', async () => {
+describe('a member that verifies repeatedly', () => {
+  test('passes a history that has grown, and saves how far it verified', async () => {
     await member('bank-a', 2);
     const first = await visit('bank-a');
     expect(first).toMatchObject({ exit: 0 });
@@ -53,7 +53,7 @@ describe('a member that comes again', () => {
   test.each([
     ['shorter', 2],
     ['gone', 0],
-  ])('finds a history that is %s, and goes on remembering what there was', async (_, upTo) => {
+  ])('detects a history that is %s, and keeps the earlier state', async (_, upTo) => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -70,7 +70,7 @@ describe('a member that comes again', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('finds another history in the place of the one that it saw', async () => {
+  test('detects that the history it saw was replaced', async () => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -103,7 +103,7 @@ describe('a member that comes again', () => {
     expect(await memory()).toBe('{"format":"ledgerhold/seen/1"');
   });
 
-  test('of which two come at once ends with what the one saw that saw more', async () => {
+  test('of two concurrent runs, the state of the one that saw more is kept', async () => {
     await member('early', 2);
     await member('late');
     const ends = await Promise.all(['late', 'early', 'late', 'early'].map(visit));
@@ -176,7 +176,7 @@ describe('two members', () => {
     expect(text.stdout.trimEnd().split('\n').at(-1)).toMatch(/^PROVEN: 1 of 1 chain /);
   });
 
-  test('cannot accuse each other with what nobody has signed', async () => {
+  test('unsigned documents cannot be used as evidence against another member', async () => {
     await member('bank-a');
     const strangers = await createThreeRunHistory();
     await member('strange', 3, strangers.vault);
@@ -184,7 +184,7 @@ describe('two members', () => {
     expect([found.exit, codes(found)]).toEqual([3, ['OTHER_UNPROVEN']]);
   });
 
-  test('of different networks are not compared, nor is what holds nothing', async () => {
+  test('copies of different networks, and empty ones, are not compared', async () => {
     await member('bank-a');
     await visit('bank-a');
     await writeFile(join(cwd, 'beta.json'), (await memory()).replace('"acme"', '"beta"'));

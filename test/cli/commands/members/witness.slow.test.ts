@@ -64,7 +64,7 @@ describe('a witness on one machine', () => {
     ['a record', 'records', 'RECORD_MISSING'],
     ['the evidence', 'runs', 'EVIDENCE_CHANGED'],
     ['a signature', 'manifests/.sig', 'SIGNATURE_MISSING'],
-  ])('misses %s', async (_what, where, code) => {
+  ])('detects the loss of %s', async (_what, where, code) => {
     const [folder = '', ending = ''] = where.split('/');
     const under = join(shareOf('bank-a'), 'chain/consortium', folder);
     const [name = ''] = (await readdir(under)).filter((each) => each.endsWith(ending));
@@ -73,7 +73,7 @@ describe('a witness on one machine', () => {
     expect([found.exit, JSON.stringify(found.json())]).toEqual([1, expect.stringContaining(`"${code}"`)]);
   });
 
-  test('finds a history that was taken back between visits, and one that another member has otherwise', async () => {
+  test('detects a history that was rolled back between runs, or differs from another member’s', async () => {
     await grow();
     const visit = (...args: string[]) => verify('bank-a', '--no-chain-files', ...args);
     expect((await visit('--remember', 'seen.json')).exit).toBe(0);
@@ -95,7 +95,7 @@ describe('a witness on one machine', () => {
     expect([fork.exit, JSON.stringify(fork.json())]).toEqual([1, expect.stringContaining('HISTORY_FORKED')]);
   });
 
-  test('that takes chain files after all gets those alone, and then has a whole share', async () => {
+  test('a witness that starts taking chain files gets only those, and then has a full copy', async () => {
     expect((await cli('members', 'set', 'bank-a')).json()).toMatchObject({ error: { name: 'UsageError' } });
     expect((await cli('members', 'set', 'bank-a', '--chain-files')).json()).toMatchObject({
       ok: true,

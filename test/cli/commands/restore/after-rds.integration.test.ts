@@ -62,7 +62,7 @@ describe('after a restore in RDS', () => {
     expect(stdout).toContain('bank/1 was not captured from the sources in the config');
   });
 
-  test('--undo lets runs take the old instance again, and refuses the restored one', async () => {
+  test('--undo lets backups use the old instance again, and refuses the restored one', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     await network.editConfig('rds: ledger', 'rds: ledger-bank-1');
@@ -100,7 +100,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
-  test('a plan that is applied again after another one refuses that one’s instance', async () => {
+  test('reapplying a plan after another one refuses the other plan’s instance', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -114,7 +114,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/3' });
   });
 
-  test('a restored instance that got the old name is backed up on a person’s word', async () => {
+  test('a restored instance with the old name is backed up once the operator confirms it', async () => {
     await using network = await startBank();
     expect((await restore(network, 'plan.json')).stderr).toContain('restore resume --node bank --reuse-address');
     expect(await network.cli('restore', 'resume')).toMatchObject({ exit: 5 });
@@ -142,7 +142,7 @@ describe('after a restore in RDS', () => {
     expect(await readWarnings()).toEqual([]);
   });
 
-  test('storage that RDS refuses does not stop the restore, and each apply names it', async () => {
+  test('a storage setting that RDS refuses does not stop the restore, and each apply reports it', async () => {
     await using network = await startBank({ StorageType: 'io2', Iops: 9000 });
     network.rds.onCall(({ params }) => ('Iops' in params ? { code: 'StorageTypeNotSupported' } : undefined));
     const named = /StorageTypeNotSupported.*by hand: storage type io2; 9000 IOPS/;
@@ -155,7 +155,7 @@ describe('after a restore in RDS', () => {
   test.each([
     [4000, 4000, []],
     [105, undefined, [expect.stringContaining('ledger-bank-1 --max-allocated-storage 110')]],
-  ])('a limit of autoscaling of %i GiB comes back, or is named', async (limit, set, dropped) => {
+  ])('an autoscaling limit of %i GiB is restored or reported', async (limit, set, dropped) => {
     await using network = await startBank({ MaxAllocatedStorage: limit });
     await network.cli('restore', 'plan', '--out', 'plan.json');
     const { json } = await network.cli('restore', 'apply', 'plan.json', '--fenced', '--json');
@@ -182,7 +182,7 @@ describe('during a restore of several nodes', () => {
     network.cli('restore', 'apply', `lost/${node}-1.json`, ...more);
   const check = (network: DeployedNetwork) => network.cli('restore', 'check', 'lost/network.json');
 
-  test('no node that goes back is backed up between the first apply and the check', async () => {
+  test('no node being restored is backed up between the first apply and the check', async () => {
     await using network = await planLoss();
     await apply(network, 'sync', '--fenced');
     await expect(network.backUp('bank')).rejects.toMatchObject({
@@ -212,7 +212,7 @@ describe('during a restore of several nodes', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('backups go on when all that was applied is undone', async () => {
+  test('backups resume when everything that was applied is undone', async () => {
     await using network = await planLoss();
     for (const node of ['sync', 'bank']) await apply(network, node, '--fenced');
     await apply(network, 'bank', '--fenced', '--undo');

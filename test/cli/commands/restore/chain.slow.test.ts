@@ -69,7 +69,7 @@ beforeAll(async () => {
 });
 
 describe('restore plan of a chain', () => {
-  test('lists the files from genesis on, the commands, and what is in none of them', async () => {
+  test('lists the files from genesis on, the commands, and what the files do not contain', async () => {
     const { exit, json, stdout } = await plan('vault', 'plan.json', '--datadir', '/new', '--genesis', 'genesis.json');
     expect([exit, stdout.split('\n').length]).toEqual([0, 2]);
     expect(json()).toMatchObject({
@@ -92,7 +92,7 @@ describe('restore plan of a chain', () => {
     ['1.13.15', '{"config":{"clique":{"period":1}}}', undefined],
     ['1.17.8', '{"config":{"terminalTotalDifficulty":0}}', undefined],
     ['nothing', '{"config":{"ethash":{}}}', 'geth 1.14 and later support only proof of stake'],
-  ])('with geth %s and %s says whether that goes together, and apply is refused before it begins', async (...it) => {
+  ])('reports whether geth %s and %s are compatible, and refuses apply before it begins', async (...it) => {
     const [version, genesis, hazard] = it;
     await writeFile(join(folder, 'version.json'), genesis);
     const geth = ['--binary', client.binary, '--genesis', 'version.json'];
@@ -107,7 +107,7 @@ describe('restore plan of a chain', () => {
     expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
   });
 
-  test('is not applied by a geth that has given such chains up', async () => {
+  test('apply refuses a geth version that no longer supports such chains', async () => {
     await writeFile(join(folder, 'clique.json'), '{"config":{"clique":{"period":1}}}');
     await plan('vault', 'clique-plan.json');
     const args = ['restore', 'apply', 'clique-plan.json', '--to', 'clique', '--public-key', 'public-key.pem'];
@@ -143,7 +143,7 @@ describe('restore plan of a chain', () => {
   test.each([
     ['--to', '2026-11-01T00:00:00Z'],
     ['--only', 'participant'],
-  ])('refuses %s: a chain is whole', async (...part) => {
+  ])('refuses %s, since a chain is restored as a whole', async (...part) => {
     const { exit, json } = await plan('vault', 'part.json', ...part);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
   });
@@ -187,7 +187,7 @@ describe('restore apply of a chain', () => {
     expect((await cli(['restore', 'apply', 'good.json', '--to', 'genesis.json', ...args])).exit).toBe(5);
   });
 
-  test('has nothing to undo', async () => {
+  test('a chain restore has nothing to undo', async () => {
     const { exit, json } = await cli(['restore', 'apply', 'good.json', '--to', 'restored', '--undo']);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
     expect(existsSync(join(folder, 'restored', 'chain.rlp'))).toBe(true);
@@ -215,7 +215,7 @@ describe('restore apply of a chain', () => {
     ['another hash', { TOY_HEAD: JSON.stringify({ number: '0x9', hash: `0x${'ab'.repeat(32)}`, stateRoot: '0x' }) }],
     ['another number', { TOY_HEAD: JSON.stringify({ number: '0x8', hash: '0x', stateRoot: '0x' }) }],
     ['no state', { TOY_STATELESS: '1' }],
-  ])('fails where the client ends with %s', async (_what, env) => {
+  ])('fails if the client ends with %s', async (_what, env) => {
     const { exit, json } = await apply('good.json', 'differs', env);
     expect([exit, json()]).toMatchObject([1, { error: { name: 'RestoredChainDiffers' } }]);
     expect(await readdir(join(folder, 'differs'))).toEqual([]);
@@ -251,7 +251,7 @@ describe('restore apply of a chain', () => {
     expect(JSON.stringify(json())).toContain('its SHA-256 is different');
   });
 
-  test('goes by the plan when blocks have come since, and refuses it when the chain has left its blocks', async () => {
+  test('follows the plan if new blocks have arrived, and refuses it if the chain has dropped its blocks', async () => {
     await plan('vault', 'before.json');
     fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(2, 1));
     await fixture.run('two');
@@ -326,7 +326,7 @@ nodes:
   const drill = (env: Readonly<Record<string, string>> = {}) =>
     cli(['drill', '--dir', 'drills'], { TOY_HEAD: headNow(), ...env });
 
-  test('passes by what the config says, is recorded and signed, and leaves nothing', async () => {
+  test('a restore test with the config’s settings passes, is recorded and signed, and cleans up', async () => {
     const { exit, json } = await drill();
     expect([exit, json()]).toMatchObject([
       0,
@@ -344,7 +344,7 @@ nodes:
     expect(await readdir(join(folder, 'drills'))).toEqual([]);
   });
 
-  test('fails where the chain does not come back, and that is recorded too', async () => {
+  test('a restore test fails if the chain cannot be restored, and records that', async () => {
     const { exit, json } = await drill({ TOY_STATELESS: '1' });
     expect([exit, json()]).toMatchObject([1, { code: 'DRILL_FAILED', outcome: 'failed' }]);
     expect(json()['record']).toBe('drills/consortium/00000002.json');
@@ -361,7 +361,7 @@ nodes:
     expect(JSON.stringify(json()['steps'])).toContain('is not the record that was sealed');
   });
 
-  test('is unknown where the client does not start', async () => {
+  test('the result is unknown if the client does not start', async () => {
     const { exit, json } = await drill({ TOY_HEAD: 'no JSON' });
     expect([exit, json()]).toMatchObject([3, { code: 'DRILL_UNKNOWN', outcome: 'unknown' }]);
   });

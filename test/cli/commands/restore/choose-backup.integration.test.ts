@@ -71,7 +71,7 @@ describe('the backup that a restore chooses', () => {
     });
   });
 
-  test.each([0, 40, 700])('passes over a newest manifest with a flipped bit (byte %i), and says why', async (at) => {
+  test.each([0, 40, 700])('skips a newest manifest with a flipped bit (byte %i), and says why', async (at) => {
     await damage('sets/toy-1/manifests/00000003.json', at);
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
@@ -82,12 +82,12 @@ describe('the backup that a restore chooses', () => {
     expect(JSON.stringify(json())).not.toMatch(/NaN|forks/);
   });
 
-  test('is refused where a damaged one is named', async () => {
+  test('a damaged backup that is chosen by name is refused', async () => {
     await damage('sets/toy-1/manifests/00000003.json');
     expect((await plan('--set', '3')).json()).toMatchObject({ ok: false });
   });
 
-  test('loses to the one before if an artifact’s bytes are damaged, once all are read', async () => {
+  test('the previous backup is chosen if reading the newest finds a damaged file', async () => {
     await damage(`sets/toy-1/runs/${SLOTS[2]}/1/app.bin`, 3);
     expect((await plan()).json()).toMatchObject({ set: 'toy-1/3' });
     expect((await plan('--full')).json()).toMatchObject({
@@ -116,7 +116,7 @@ describe('the backup that a restore chooses', () => {
     expect(await cli(['plan', '--out', 'late.json', '--set', '3', '--accept', 'old'], now)).toMatchObject({ exit: 0 });
   });
 
-  test('gives one artifact though the newest manifest is damaged, and warns', async () => {
+  test('extracts one file with a warning, even if the newest manifest is damaged', async () => {
     await damage('sets/toy-1/manifests/00000003.json');
     const { exit, json, stderr } = await cli(['--only', 'app', '--to', 'app.bin']);
     expect({ exit, ...json() }).toMatchObject({ exit: 0, set: 'toy-1/2' });
@@ -124,7 +124,7 @@ describe('the backup that a restore chooses', () => {
     expect(await readFile(join(cwd, 'app.bin'), 'utf8')).toBe(`state of app at ${SLOTS[1]}`);
   });
 
-  test('is none where all are damaged, or where there is none', async () => {
+  test('no backup is chosen if all are damaged or none exists', async () => {
     for (const seq of [1, 2, 3]) await damage(`sets/toy-1/manifests/0000000${seq}.json`);
     expect((await plan()).json()).toMatchObject({ code: 'NO_SAFE_SET' });
     expect((await cli(['--only', 'app', '--to', 'none'])).json()).toMatchObject({ code: 'NO_SAFE_SET' });
@@ -133,7 +133,7 @@ describe('the backup that a restore chooses', () => {
 });
 
 describe('a vault that holds other nodes too', () => {
-  test('is asked for the config’s only node, unless another is named', async () => {
+  test('the config’s only node is used unless another is named', async () => {
     const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-'));
     const keys = generateKeys();
     const run = Run.shape.components.parse(components);
@@ -203,7 +203,7 @@ describe('a file of secrets', () => {
     yield Buffer.from('whole');
   }
 
-  test('has its name when it is whole and not before, and is its owner’s alone', async () => {
+  test('gets its final name only when complete, and only its owner can read it', async () => {
     const look = async () => {
       const [only, ...others] = await readdir(folder);
       expect([only, others]).toEqual([expect.stringMatching(/^secret\.unfinished-/), []]);
@@ -216,7 +216,7 @@ describe('a file of secrets', () => {
     await rm(folder, { recursive: true });
   });
 
-  test('leaves nothing behind that fails or is given up', async () => {
+  test('leaves nothing behind on failure or abort', async () => {
     const failing = pieces(() => Promise.reject(new RangeError('damaged')));
     await expect(writeSecretFile(path(), failing, signal)).rejects.toThrow('damaged');
     await expect(writeSecretFile(path(), pieces(), AbortSignal.abort(new Error('enough')))).rejects.toThrow('enough');
@@ -224,7 +224,7 @@ describe('a file of secrets', () => {
     await rm(folder, { recursive: true });
   });
 
-  test('never takes the place of another, not even of one that has come meanwhile', async () => {
+  test('never replaces another file, even one that was created meanwhile', async () => {
     const meanwhile = pieces(() => writeFile(path(), 'another'));
     await expect(writeSecretFile(path(), meanwhile, signal)).rejects.toMatchObject({ name: 'FileExists' });
     await expect(writeSecretFile(path(), pieces(), signal)).rejects.toMatchObject({ name: 'FileExists' });

@@ -129,13 +129,13 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect(await readFile(join(folder, 'restore-bank-2.md'), 'utf8')).toContain(warning);
   });
 
-  test('a config that lacks the sequencer does not hide it', async () => {
+  test('the problem is reported even if the config lacks the sequencer', async () => {
     await writeConfig({ bank: ['participant'] });
     expect((await plan('--json')).json()).toMatchObject({ set: 'bank/1' });
     expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
   });
 
-  test('the command that it prints for that sequencer runs beside this config', async () => {
+  test('the printed command for that sequencer works with this config', async () => {
     await writeConfig({ bank: ['participant'] });
     const [, printed = ''] = /`ledgerhold (restore plan --set sync.*?)`/.exec((await plan()).stdout) ?? [];
     const { json } = await runCli([...printed.split(' '), '--json'], { cwd: folder, now: () => new Date(clock) });
@@ -170,7 +170,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('plans that do not fit together end with 5', async () => {
+  test('inconsistent plans exit with 5', async () => {
     await backUp('sync', sequencer(900, { servesFrom: [time('position', 500)] }));
     expect(await planFromVault('--lost', 'bank', 'sync')).toMatchObject({
       exit: 5,
@@ -181,7 +181,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   test.each<[string, Record<string, string[]>, string]>([
     ['in the config', { sync: ['sequencer'] }, 'bank/participant: it is later than sync/sequencer of sync/1'],
     ['only in the vault', {}, 'no backup of sync fits with this plan'],
-  ])('a point in an own server’s log is held against a sequencer %s', async (_, others, caution) => {
+  ])('a point in a self-hosted server’s log is compared with a sequencer %s', async (_, others, caution) => {
     await writeConfig({ bank: ['participant'], ...others });
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(
@@ -216,7 +216,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   });
 });
 
-test('an app comes back only with a participant that it belongs to and can catch up with', async () => {
+test('an app is restored only with a participant that it belongs to and can catch up with', async () => {
   await writeConfig({ bank: ['app', 'participant'] });
   await backUp('bank', app(10), participant(10));
   await backUp('bank', participant(50, { servesFrom: [offset('ledger-end', 40)] }));
@@ -239,7 +239,7 @@ describe('backups of 35 days ago', () => {
     clock += 35 * DAY_MS;
   };
 
-  test('are taken if the sequencer comes back with its members', async () => {
+  test('old backups are used if the sequencer is restored with its members', async () => {
     await backUpAll(sequencer(20));
     expect((await planFromVault('--json')).json()).toMatchObject({ set: 'all/1', plan: WAIVED });
     expect(await planFromVault('--only', 'app')).toMatchObject({
@@ -255,7 +255,7 @@ describe('backups of 35 days ago', () => {
     ['another sequencer may have gone on', sequencer(20, { peers: ['SEQ::other'] }), ''],
     ['the backup does not list the members', sequencer(20, { members: undefined }), ''],
     ['the config has a limit of its own', sequencer(20), 'maxSetAge: 20 days, '],
-  ])('must be accepted if %s, and the plan says how', async (_, source, limit) => {
+  ])('old backups need explicit acceptance if %s, and the plan says how', async (_, source, limit) => {
     await backUpAll(JSON.parse(JSON.stringify(source)));
     await writeConfig({ all: ['app', 'participant', 'sequencer'] }, limit);
     expect(await plan('--lost', 'all')).toMatchObject({
@@ -265,7 +265,7 @@ describe('backups of 35 days ago', () => {
     expect(await plan('--lost', 'all', '--accept', 'old')).toMatchObject({ exit: 0 });
   });
 
-  test('of a member are taken without a config if its sequencer is named as lost', async () => {
+  test('a member’s old backups are used without a config if its sequencer is named as lost', async () => {
     await backUp('bank', participant(10));
     await backUp('sync', sequencer(20));
     clock += 35 * DAY_MS;
@@ -275,7 +275,7 @@ describe('backups of 35 days ago', () => {
     });
   });
 
-  test('of a member are refused if its sequencer has pruned past them since', async () => {
+  test('a member’s old backups are refused if its sequencer has since pruned past them', async () => {
     await backUp('bank', participant(10));
     clock += 35 * DAY_MS;
     await backUp('sync', sequencer(900, { servesFrom: [time('position', 500)] }));

@@ -109,7 +109,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('is copied once, and both databases come back from that copy', async () => {
+  test('the snapshot is copied once, and both databases are restored from that copy', async () => {
     await using network = await startValidator();
     const { vault, rds, now } = network;
     const there = createFakeRds({ now, ...SECOND_LOCATION });
@@ -140,7 +140,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(toTagRecord(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
   });
 
-  test('is drilled on one copy, in which both databases are read', async () => {
+  test('a restore test uses one copy, and reads both databases in it', async () => {
     await using network = await startValidator();
     const targets = await loadDrillTargets(network.vault, 'validator', 1, DRILL_SUBNET);
     const set = { manifest: await readFirstSet(network), expired: false, findings: [], receipts: new Map() };

@@ -40,7 +40,7 @@ describe('restore plan --at', () => {
     ]);
   });
 
-  test('takes all that read from a lost sequencer back, each to before what it reads from', async () => {
+  test('rolls back every node that reads from a lost sequencer, each to before its source', async () => {
     const { exit, json } = await plan(['--lost', 'sync/sequencer', '--at', 'latest', '--apart', '30', '--out', 'lost']);
     const at = (before: number) => ({ choice: { kind: 'time', at: formatIsoSeconds(latest - before) } });
     expect({ exit, json }).toMatchObject({
@@ -89,7 +89,7 @@ describe('restore plan --at', () => {
     expect(await check(file)).toMatch(/^Not everything could be compared/);
   });
 
-  test('restore check does not call a network good whose databases the config does not name', async () => {
+  test('restore check does not pass a network whose databases are not in the config', async () => {
     expect(await plan(['--lost', 'bank', '--at', 'latest', '--out', 'renamed'])).toMatchObject({ exit: 0 });
     const config = await readFile(join(network.folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(join(network.folder, 'renamed.yaml'), config.replaceAll(/name: (sync|bank)/g, 'name: new-$1'));
@@ -104,7 +104,7 @@ describe('restore plan --at', () => {
     expect({ exit, stderr }).toMatchObject({ exit: 2, stderr: expect.stringContaining('--tolerance 90 is not') });
   });
 
-  test('plan and status have the possible loss both ways', async () => {
+  test('plan and status show the possible data loss for both restore methods', async () => {
     const planned = (await network.cli(['plan', '--json'])).json();
     expect(planned).toMatchObject({ nodes: [{ rpoSeconds: 14_400, rpoByLogSeconds: 300 }, {}] });
     const { json } = await network.cli(['status', '--json']);

@@ -8,7 +8,7 @@ import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-n
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../../../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
-describeWithPostgres('a network in RDS goes back to points in time', () => {
+describeWithPostgres('a network in RDS is restored to points in time', () => {
   let toy: ToySynchronizer;
   let network: RdsNetwork;
   let standby: StandbyServer | undefined;
@@ -40,7 +40,7 @@ describeWithPostgres('a network in RDS goes back to points in time', () => {
   };
   const restores = () => network.rds.log.filter(({ action }) => /^RestoreDB\w+ToPointInTime$/.test(action));
 
-  test('beside the old ones, and their positions are compared before anybody starts them', async () => {
+  test('new instances are created next to the old ones, and compared before any node starts', async () => {
     const planned = await cli('plan', '--lost', 'sync/sequencer', '--at', 'latest', '--out', 'plans');
     expect(planned).toMatchObject({ exit: 0 });
     const missing = expect.stringContaining('sync/sequencer is not restored yet');

@@ -119,7 +119,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(steps.map(({ run }) => run).join()).toMatch(/raft\.removePeer.*raft\.addPeer.*--raftjoinexisting/);
   });
 
-  test('legacy IBFT ends with the network’s own rules: by apply, by hand, and by a plan that names only the import’s genesis', async () => {
+  test('legacy IBFT ends with the network’s own rules, whether by apply, by hand or from a plan with only the import’s genesis', async () => {
     await backUp({ istanbul: { epoch: 50 } });
     const { steps, start: _, networkGenesis: __, ...older } = await plan('--datadir', 'by-hand');
     expect(await apply()).toMatchObject({ exit: 0 });
@@ -132,7 +132,7 @@ describe('the kinds of GoQuorum networks', () => {
       expect(await read(`${datadir}/genesis.json`)).toBe(await read('genesis.json'));
   });
 
-  test('a validator contract’s chain goes into a running node from block 1 on, and a refused block is tried again', async () => {
+  test('a chain with a validator contract is imported into a running node from block 1, and a refused block is retried', async () => {
     await backUp(CONTRACT);
     const { steps, start } = await plan();
     expect(steps.map(({ run }) => run)).toEqual(['ledgerhold restore apply plan.json --to DATADIR']);
@@ -183,7 +183,7 @@ test('a restore test of an abandoned fork runs by its backup’s name', async ()
 describe('other nodes and copies', () => {
   beforeEach(() => backUp(QBFT));
 
-  test('survivors are named with their blocks, and the highest one is the first to start', async () => {
+  test('surviving nodes are listed with their heights, and the highest starts first', async () => {
     await loseNodes();
     const chains = [
       await extendChain(chain, 10, buildBranch(2, 1)),
@@ -234,7 +234,7 @@ describe('other nodes and copies', () => {
     expect(existsSync(`${file}.unfinished`)).toBe(false);
   });
 
-  test('a file that a member has exported is a survivor, unless it is empty, cut or begins too late', async () => {
+  test('a member’s exported file counts as a surviving copy, unless it is empty, truncated or starts too late', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     await writeFile(join(cwd, 'sent.rlp.gz'), gzipSync(Buffer.concat(blocks)));
     const { saved } = await plan('--survivor', 'sent.rlp.gz');
@@ -268,7 +268,7 @@ describe('other nodes and copies', () => {
     ['a longer branch', 4, 9, 'other-branch'],
     ['a shorter branch', 4, 2, 'other-branch'],
     ['another chain', 0, 12, 'other-chain'],
-  ])('a survivor on %s stops apply, also once it is silent', async (_, keep, more, state) => {
+  ])('a surviving node on %s stops apply, even after it stops answering', async (_, keep, more, state) => {
     const { survivors } = await plan(
       '--survivor',
       await startNode(await extendChain(chain, keep, buildBranch(more, 2))),
@@ -314,7 +314,7 @@ describe('other nodes and copies', () => {
     });
   });
 
-  test('a plan that the vault has outgrown is refused when no node has the newer blocks', async () => {
+  test('an outdated plan is refused when no node has the vault’s newer blocks', async () => {
     await plan();
     await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await apply(['--dry-run'])).toMatchObject({ exit: 0 });
@@ -341,7 +341,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5 });
   });
 
-  test('a named survivor or copy that cannot be read is an error, not one fewer', async () => {
+  test('an unreadable surviving node or copy is an error, and is not skipped', async () => {
     const url = await startNode(chain);
     await loseNodes();
     expect(await cli(['restore', 'plan', '--survivor', url])).toMatchObject({ exit: 2 });

@@ -37,7 +37,7 @@ describeHere('restore and restore test from the command line', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('one artifact comes out as it went in, readable by its owner alone, and over nothing', async () => {
+  test('an extracted file has its original bytes, is readable only by its owner, and overwrites nothing', async () => {
     const only = ['restore', '--only', 'identities', '--to', 'identities.json', '--identity', 'identity.txt'];
     expect(await cli(only)).toMatchObject({ status: 0, json: { code: 'WRITTEN', set: 'validator-1/1' } });
     expect(JSON.parse(await readText(fixture, 'identities.json'))).toMatchObject({ id: fixture.network.who.id });
@@ -56,7 +56,7 @@ describeHere('restore and restore test from the command line', () => {
     [['restore', 'apply', 'identity.txt'], 2, 'PLAN_UNREADABLE'],
     [['restore', 'apply', 'absent.json'], 2, 'USAGE_ERROR'],
     [['drill'], 2, 'IDENTITY_NEEDED'],
-  ])('%j ends with %i', async (args, status, code) => {
+  ])('%j exits with %i', async (args, status, code) => {
     const result = await cli(args);
     expect([result.status, result.json.code]).toEqual([status, code]);
     expect(existsSync(join(fixture.folder, 'x'))).toBe(false);
@@ -128,7 +128,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await cli(['restore', 'apply', 'stranger.json', '--fenced'])).toMatchObject({ status: 2 });
   });
 
-  test('the node comes back from a plan, once it is stopped; and goes back again', async () => {
+  test('a stopped node is restored from a plan, and the restore can be undone', async () => {
     const apply = ['restore', 'apply', 'plan.json', '--identity', 'identity.txt'];
     expect(await cli(['restore', 'plan', '--out', 'plan.json'])).toMatchObject({
       status: 0,
@@ -183,7 +183,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await cli(['verify', '--public-key', 'public-key.pem'])).toMatchObject({ status: 0 });
   });
 
-  test('a config that wants two people needs the approval of another one for the very plan', async () => {
+  test('the two-person rule needs another person’s approval of the exact plan', async () => {
     const config = await fixture.config('two.yaml', `${fixture.yaml}\nrestore: { people: 2 }\n`);
     const two = (...args: string[]) => cli(['restore', ...args, '--config', config]);
     expect(await two('plan', '--out', 'agreed.json')).toMatchObject({ status: 0 });
@@ -228,7 +228,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await restore('participant')).toMatchObject({ status: 5, json: { code: 'PARTIAL_RESTORE' } });
   });
 
-  test('a restore is not done without an index that only a superuser may create', async () => {
+  test('a restore is incomplete while an index that needs a superuser is missing', async () => {
     const { server } = fixture.network;
     const env = {
       VALIDATOR_DB_URL: server.url('validator', 'modest'),
@@ -271,7 +271,7 @@ describeHere('restore and restore test from the command line', () => {
     return node?.leftDatabases.map(({ database, kind, removable }) => [database, kind, removable]);
   }
 
-  test('a plan that somebody has changed is not carried out', async () => {
+  test('a modified plan is not applied', async () => {
     await cli(['restore', 'plan', '--out', 'sound.json']);
     const plan = await readText(fixture, 'sound.json');
     await writeFile(join(fixture.folder, 'changed.json'), plan.replace('/participant.dump', '/validator-app.dump'));

@@ -53,7 +53,7 @@ async function recordRestored(file: string): Promise<void> {
   });
 }
 
-test('a plan for a participant lists exactly who was added since, also after the restored one was captured', async () => {
+test('a participant’s plan lists exactly the users added since the backup, even after the restored node was backed up', async () => {
   const { state } = participant;
   addUser(state, 'alice', [buildActAsRight(buildPartyId('alice'))]);
   await backup('users');

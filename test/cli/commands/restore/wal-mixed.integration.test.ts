@@ -9,7 +9,7 @@ import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-n
 
 const HOUR = 3_600_000;
 
-describe('databases in RDS and on own servers', () => {
+describe('databases in RDS and on self-hosted servers', () => {
   let network: RdsNetwork;
   /** The end of the servers' archived logs, before that of the logs in RDS. */
   let archived: number;
@@ -54,7 +54,7 @@ describe('databases in RDS and on own servers', () => {
   });
   afterAll(async () => network[Symbol.asyncDispose]());
 
-  test('go back by one plan, to points in their order', async () => {
+  test('one plan restores them to points in time in the right order', async () => {
     await configure([logged('mediator'), logged('sequencer')], [inRds('app'), inRds('participant')]);
     const { exit, json } = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'both');
     expect(exit).toBe(0);
@@ -111,7 +111,7 @@ describe('databases in RDS and on own servers', () => {
     expect({ exit, parts: partsIn(json) }).toEqual({ exit: 0, parts: expected });
   });
 
-  test('survive and go back in any case, also if they do not answer', async () => {
+  test('surviving databases are rolled back too, even if they do not answer', async () => {
     await configure([inRds('mediator'), 'sequencer: { rdsCluster: db-sequencer }'], [own('app'), own('participant')]);
     const back = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'silent');
     expect(back.exit).toBe(0);
@@ -125,7 +125,7 @@ describe('databases in RDS and on own servers', () => {
     expect(stays).toMatchObject({ exit: 3, json: { error: { name: 'PositionUnread' } } });
   });
 
-  test('need a log each where a node is named, and a time that all logs have', async () => {
+  test('each database of a named node needs a log, and all logs need a common time', async () => {
     await configure([inRds('mediator'), logged('sequencer')], [logged('participant'), own('app')]);
     const alone = await plan('--node', 'bank', '--at', 'latest');
     expect(alone).toMatchObject({ exit: 2, json: { error: { message: expect.stringMatching(/^bank\/app must go/) } } });

@@ -131,7 +131,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
   }, TIMEOUT);
 
   test(
-    'brings back the last commit of a stopped node, and then what comes before a gap on the new timeline',
+    'restores the last commit of a stopped node, and then everything before a gap on the new timeline',
     async () => {
       await archiveCommit('a');
       // Its records cross pages and files.

@@ -130,7 +130,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is safe once a snapshot was taken after the key was there, until another key or the end of the snapshot', async () => {
+  test('is safe once a snapshot has the new key, until another key appears or the snapshot is deleted', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', SECOND)).toMatchObject({ exit: 2, code: 'KEY_NOT_FOUND' });
     await addKey(SECOND);
@@ -151,7 +151,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     });
   });
 
-  test('is not safe if the deployed workflow captures another database than the one with the keys', async () => {
+  test('is not safe if the deployed workflow backs up another database than the one with the keys', async () => {
     await configure(undefined, 'restored-db');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
       exit: 1,
@@ -223,7 +223,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     });
   });
 
-  test('is not safe if nobody can read the keys, and says what to write', async () => {
+  test('is not safe if the keys cannot be read, and says what to configure', async () => {
     await configure('');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
       exit: 3,

@@ -88,7 +88,7 @@ ${more}`,
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('for a key that is not there changes nothing', async () => {
+  test('an unknown key changes nothing', async () => {
     expect(await json('rotation', 'begin', '--key', NEW_KEY)).toMatchObject({
       exit: 2,
       code: 'KEY_NOT_FOUND',
@@ -122,7 +122,7 @@ ${more}`,
     expect(stdout).toContain(`node-1/1 lacks keys that participant has got since: ${another}.`);
   });
 
-  test('whose key may be old, as far as the vault knows, says so', async () => {
+  test('warns if the vault suggests that the key is not new', async () => {
     await config('first.yaml');
     const text = await readFile(join(cwd, 'first.yaml'), 'utf8');
     await writeFile(join(cwd, 'first.yaml'), text.replace('./vault', './first').replace('./second', './first-copy'));
@@ -146,7 +146,7 @@ ${more}`,
     ]);
   });
 
-  test('waits for no other run, and does not begin beside one', async () => {
+  test('neither waits for another run nor starts during one', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
     const run = buildToyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
     await createToySteps({ vault, keys: generateKeys(), now: () => new Date() }, run).claim();
@@ -156,7 +156,7 @@ ${more}`,
     await rm(join(cwd, 'vault', getLeaseKey('node-1', 'another', 1)));
   });
 
-  test('whose backup fails in the middle says that nothing may be revoked', async () => {
+  test('a failed backup says that no key may be revoked', async () => {
     const before = await setsNow();
     const { exit, stderr } = await cli(['rotation', 'begin', '--key', SIGNING], {
       env: { ...env(), SEQUENCER: server.url('postgres') },

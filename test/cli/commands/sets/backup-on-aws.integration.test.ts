@@ -81,7 +81,7 @@ describe('backup of a node that is deployed', () => {
     ['VaultUnavailable', 4],
     ['StaleFence', 5],
     ['Lambda.Unknown', 4],
-  ])('that failed there as %s ends with %i, its words and its remedy', async (name, exit) => {
+  ])('a run that failed on AWS as %s exits with %i, its message and its remedy', async (name, exit) => {
     on.fake.onStart = (execution) => execution.fail(name, '{"errorType":"x","errorMessage":"what went wrong"}');
     const failed = await cli(['backup']);
     expect(failed.exit).toBe(exit);
@@ -109,7 +109,7 @@ describe('backup of a node that is deployed', () => {
     expect((await cli(['backup', '--slot', 'b'])).exit).toBe(0);
   });
 
-  test('warns, and ends with 0, if it can read manifests but no receipts', async () => {
+  test('warns, and exits with 0, if it can read manifests but no receipts', async () => {
     on.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);
@@ -127,7 +127,7 @@ describe('backup of a node that is deployed', () => {
     });
   });
 
-  test('that was ended from outside ends with 4', async () => {
+  test('a run that was stopped from outside exits with 4', async () => {
     on.fake.onStart = (execution) => execution.end('ABORTED');
     const { exit, json } = await cli(['backup']);
     expect([exit, json()['code']]).toEqual([4, 'EXECUTION_ABORTED']);
@@ -152,7 +152,7 @@ describe('backup of a node that is deployed', () => {
   });
 });
 
-test('a node of a further group has a state machine of its own, and any of them is asked what runs', async () => {
+test('a node in another group has its own state machine, and every machine is checked for running backups', async () => {
   const place = (id: string) => ({ id: `vpc-${id}`, subnets: [`subnet-${id}`], securityGroups: [`sg-${id}`] });
   const node = (name: string, id: string) => ({
     name,
@@ -203,7 +203,7 @@ describe('status of a node that is deployed', () => {
     await backup;
   };
 
-  test('says what runs, since when and where it is; and nothing when it has ended', async () => {
+  test('shows the running backup, its start and its step, and nothing once it has ended', async () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
@@ -229,7 +229,7 @@ describe('status of a node that is deployed', () => {
     });
   });
 
-  test('does not take a run for dead because the list of executions lacks it yet', async () => {
+  test('does not treat a run as dead just because it is not listed yet', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });
@@ -237,7 +237,7 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({ inProgress: { run: 's1', step: 'claimed' }, running: [{ slot: 's1' }] });
   });
 
-  test('goes by the vault alone where Step Functions cannot be asked, and says so', async () => {
+  test('uses only the vault if Step Functions cannot be queried, and says so', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });
@@ -250,7 +250,7 @@ describe('status of a node that is deployed', () => {
   });
 });
 
-test('the page of errors gives kind and remedy by name', async () => {
+test('an error’s kind and remedy are looked up by name in the error docs', async () => {
   expect(await readErrorKindAndRemedy('StaleSet')).toEqual({
     kind: 'violation',
     remedy: expect.stringMatching(/^[A-Z].*\.$/),

@@ -14,7 +14,7 @@ const describeHere = built
   ? describeWithPostgres
   : (name: string, tests: () => void) => describe.skip(`${name} (dist is not built)`, tests);
 
-describeHere('backup of a validator at work', () => {
+describeHere('backup of a running validator', () => {
   let fixture: CliFixture;
   const cli: CliFixture['run'] = (args, env) => fixture.run(args, env);
   const setsNow = async () => ((await cli(['sets'])).json['sets'] as { set: string }[]).length;
@@ -101,7 +101,7 @@ describeHere('backup of a validator at work', () => {
     ['a variable that is not set', { PARTICIPANT_DB_URL: '' }, 'SecretMissing', 2],
     ['the app’s database twice', { PARTICIPANT_DB_URL: '/validator' }, 'ConfigInvalid', 2],
     ['another part’s database', { PARTICIPANT_DB_URL: '/postgres' }, 'WrongDatabase', 1],
-  ])('%s fails the run by name, and shows no password', async (_what, env, name, exit) => {
+  ])('%s fails the run with a named error, and shows no password', async (_what, env, name, exit) => {
     const url = env.PARTICIPANT_DB_URL;
     const meant = url.startsWith('/') ? fixture.network.participantUrl.replace(/\/participant$/, url) : url;
     const result = await cli(['backup', '--slot', 'bad-database'], { PARTICIPANT_DB_URL: meant });
@@ -160,7 +160,7 @@ describeHere('backup of a validator at work', () => {
     expect(names.filter((name) => name.endsWith('.age'))).toEqual([]);
   });
 
-  test('no secret is in what it says or in what it writes in clear', async () => {
+  test('no secret appears in the output or in unencrypted files', async () => {
     const { stdout, stderr } = await cli(['backup', '--slot', 'sentinel']);
     const keys = fixture.network.who.keys.map(({ keyPair }) => Buffer.from(keyPair).toString('base64'));
     const vault = join(fixture.folder, 'vault');

@@ -51,7 +51,7 @@ nodes:
     await writeFile(join(folder, 'replica-state.json'), JSON.stringify({ ...text, holder }));
   }
 
-  test('is not asked by a second backup or by `doctor`, which say who has stopped it', async () => {
+  test('is not contacted by a second backup or by `doctor`, which say who stopped it', async () => {
     await note(createLeaseHolderId());
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');
@@ -60,7 +60,7 @@ nodes:
     expect(asked).toBe(0);
   });
 
-  test('and whose backup was killed is not waited for in `status`', async () => {
+  test('`status` does not wait for the node if its backup was killed', async () => {
     // As after a restart of the machine.
     await note(createLeaseHolderId().replace(/\/[^/]*/, '/earlier-boot'));
     const { stdout } = await cli('status');
@@ -68,7 +68,7 @@ nodes:
     expect(stdout).not.toContain('Wait for it');
   });
 
-  test('and that does not start again is named as such at the end', async () => {
+  test('a node that does not start again is reported at the end', async () => {
     await note(null);
     const { stderr } = await cli('backup');
     expect(stderr.split('\n').findLast((line) => line.startsWith('LeftStopped'))).toContain(

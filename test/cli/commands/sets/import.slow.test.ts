@@ -88,7 +88,7 @@ ${ROLES.map(component).join('\n')}
     expect(await importedAt('2026-11-30T08:00:00Z')).toMatchObject({ set: 'sync/2' });
   });
 
-  test('takes plain SQL, dated by its name, by an option or by its file, but no copy of an older state', async () => {
+  test('imports plain SQL dated by file name, option or file time, but not a copy of an older state', async () => {
     const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
     writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replaceAll(/ +(?:mediator|sequencer):.*\n/g, ''));
     const named = 'participant-2026-11-21T09:00:00+01:00.dump';
@@ -123,7 +123,7 @@ ${ROLES.map(component).join('\n')}
     expect(existsSync(join(cwd, 'vault/leases'))).toBe(false);
   });
 
-  test('reads nothing if it cannot read all of them', async () => {
+  test('imports nothing if any dump is unreadable', async () => {
     const files = filesOf('a').with(2, 'sequencer=nowhere.dump');
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...files);
     expect([refused.exit, refused.json()['code']]).toEqual([2, 'FILE_UNREADABLE']);

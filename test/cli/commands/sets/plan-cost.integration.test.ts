@@ -82,7 +82,7 @@ async function setOf(gibibytes: number): Promise<void> {
 }
 
 describe('the cost that plan prints', () => {
-  test('is that of the network’s own config, line by line, with what was assumed and whose prices they are', async () => {
+  test('is itemized for the network’s config, with its assumptions and the source of the prices', async () => {
     const cost = await planned();
     expect(cost.lines.map(({ what }) => what)).toEqual([
       'Step Functions',
@@ -120,7 +120,7 @@ describe('the cost that plan prints', () => {
     expect(await planned()).toBeNull();
   });
 
-  test('goes by prices that are given, and refuses what are none', async () => {
+  test('uses the given prices, and refuses invalid ones', async () => {
     await writeFile(join(on.cwd, 'prices.json'), '{ "kmsPerKeyMonth": 100 }');
     const cost = await planned('--prices', 'prices.json');
     expect(lineOf(cost, 'KMS')?.dollars).toBeGreaterThanOrEqual(400);
@@ -152,7 +152,7 @@ members:
     readonly lines: readonly (Sums & { readonly what: string; readonly payer: string; readonly how: string })[];
   }
 
-  test('is of each that has a bucket on AWS: the history as it is once, and a month of runs as large as the newest', async () => {
+  test('covers each member with an AWS bucket: the history once, and a month of runs like the newest', async () => {
     await using chain = await startChainCli(24);
     await chain.configure(REST);
     const membersOf = async (...args: string[]) =>

@@ -101,7 +101,7 @@ nodes:
     });
   });
 
-  test('says in its plans what is captured and what to restore first, and means the chain where nobody names the payloads', async () => {
+  test('plans say what is backed up and what to restore first, and default to the chain', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({
@@ -141,13 +141,13 @@ nodes:
     });
   });
 
-  test('is unproven where Tessera holds no payload at all', async () => {
+  test('is unverified if Tessera has no payloads at all', async () => {
     const unproven = await cli('backup');
     expect(unproven.exit).toBe(3);
     expect(unproven.json()).toMatchObject({ code: 'SEALED_UNPROVEN', payloads: { verdict: 'unknown' } });
   });
 
-  test('has payloads only behind its blocks: alone they are refused', async () => {
+  test('payloads are backed up only after their blocks, and are refused alone', async () => {
     await oneBlock();
     const refused = await cli('backup', '--node', 'consortium-tessera');
     expect(refused.exit).toBe(5);

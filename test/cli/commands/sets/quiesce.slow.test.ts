@@ -118,7 +118,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('has all databases at the moment when they were stopped, and they run again during the dumps', async () => {
+  test('has all databases as of the stop, and restarts the writers during the dumps', async () => {
     expect(await writes()).toBe(true);
     const { exit, stdout, stderr } = await cli('backup');
     expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Sealed node-1/'), expect.anything()]);
@@ -148,7 +148,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect(await writes()).toBe(true);
   });
 
-  test('that was killed is followed by a start of the writers', async () => {
+  test('the writers are restarted after a killed backup', async () => {
     await script('stop.sh');
     const folder = join(cwd, '.ledgerhold', 'halted');
     await mkdir(folder, { recursive: true });
@@ -158,7 +158,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect(await writes()).toBe(true);
   });
 
-  test('says that the node is down if it was interrupted, and cannot start the writers', async () => {
+  test('an interrupted backup that cannot restart the writers says that the node is down', async () => {
     const config = await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8');
     await writeFile(
       join(cwd, 'no-start.yaml'),
@@ -176,7 +176,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect(await writes()).toBe(true);
   });
 
-  describe('of one instance in RDS, which has all of them', () => {
+  describe('with all databases in one RDS instance', () => {
     const before = { ...process.env };
     let rds: FakeRds;
     let origin: Awaited<ReturnType<FakeRds['serve']>>;
@@ -271,7 +271,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       expect(await writes()).toBe(true);
     });
 
-    test('that was killed meanwhile is followed by a start of the writers, and by another snapshot', async () => {
+    test('after a killed backup, the writers are restarted and a new snapshot is taken', async () => {
       const child = spawn(process.execPath, [PROGRAM, '--config', 'in-rds.yaml', 'backup'], { cwd, env: env() });
       const over = once(child, 'exit');
       const killed = duringSnapshot(async () => child.kill('SIGKILL'));

@@ -92,7 +92,7 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining(name) } });
   });
 
-  test('has no snapshot left if another volume is not ready in time, or the run says which', async () => {
+  test('its snapshot is deleted if another volume is not ready in time, or the run names the leftover', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     const second = 'volume: { namespace: canton, claim: seq-data, readyWithin: 1 second }';
     const both = config.replace('env: SEQUENCER }', `env: SEQUENCER }, ${second}`);

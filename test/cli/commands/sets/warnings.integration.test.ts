@@ -23,13 +23,13 @@ describe('a vault on the node’s own host', () => {
   const warned = async (host: string, config = folder) =>
     (await listNodeConfigRisks(config, nodeAt(host), own)).length === 1;
 
-  test('is warned of where the database is at an address of this machine, whichever', async () => {
+  test('causes a warning if the database is at any address of this machine', async () => {
     for (const host of ['localhost', '127.0.0.1', '192.0.2.7', '[2001:db8::7]']) expect(await warned(host)).toBe(true);
     expect(await warned('192.0.2.8')).toBe(false);
     expect(await warned('192.0.2.8', loaded({ vault: { folder: '/tmp' } }))).toBe(false);
   });
 
-  test('may be an S3 server here, and is harmless with a second one elsewhere', async () => {
+  test('includes a local S3 server, and is harmless with a second vault elsewhere', async () => {
     const s3 = (endpoint: string) => ({ s3: { bucket: 'b', endpoint } });
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.7:9000') }))).toBe(true);
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.8:9000') }))).toBe(false);
@@ -38,7 +38,7 @@ describe('a vault on the node’s own host', () => {
   });
 });
 
-describe('doctor’s look at Scan', () => {
+describe('doctor’s check of Scan', () => {
   const findings = (scan: string | undefined) => {
     const node = { name: 'validator-1', protocol: 'splice', ...(scan === undefined ? {} : { scan }) };
     const signal = AbortSignal.any([]);
@@ -61,7 +61,7 @@ describe('doctor’s look at Scan', () => {
     expect(await findings(server.origin)).toEqual([{ level: 'ok', text }]);
   });
 
-  test('warns where it cannot be had, and is silent where none is named', async () => {
+  test('warns if Scan is unreachable, and is silent if none is configured', async () => {
     await using server = await serve((_, response) => void response.writeHead(503).end());
     const found = await findings(server.origin);
     expect(found.map(({ level }) => level)).toEqual(['warn', 'warn', 'warn']);
@@ -70,7 +70,7 @@ describe('doctor’s look at Scan', () => {
   });
 });
 
-describe('a database on a volume is warned of', () => {
+describe('a database on a volume causes a warning', () => {
   const nodeOn = (name: string, claim: string) => {
     const postgres = { volume: { namespace: 'canton', claim } };
     return { name, protocol: 'canton', components: { participant: { postgres }, sequencer: { postgres: {} } } };
@@ -86,7 +86,7 @@ describe('a database on a volume is warned of', () => {
     expect(await warned(nodeOn('node-2', 'data-2'))).toEqual([noCopy]);
   });
 
-  test('because a restore takes another node on the volume back too', async () => {
+  test('because a restore also rolls back another node on the volume', async () => {
     const shared = expect.stringMatching(/^node-2 is on the volume canton\/data-1 too/);
     expect(await warned(nodeOn('node-2', 'data-1'), nodeOn('node-3', 'data-3'))).toEqual([noCopy, shared]);
   });
