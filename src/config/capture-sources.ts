@@ -63,8 +63,8 @@ function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: 
  * A task has no access to this machine's files, programs and environment. It needs a plain address, or an AWS secret
  * with the address.
  */
-function getAddressIfUsableByDumpTask({ url, database, sslRootCert, via, tools }: PostgresConfig) {
-  if ([database, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
+function getAddressIfUsableByDumpTask({ url, password, database, sslRootCert, via, tools }: PostgresConfig) {
+  if ([password, database, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
   if (typeof url === 'string') return { url };
   const arn = url.secretsManager;
   return arn?.startsWith('arn:') === true ? { urlSecretArn: arn } : undefined;

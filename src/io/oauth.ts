@@ -45,7 +45,7 @@ const EXPIRY_MARGIN_MS = 60_000;
 export function createTokenProvider(auth: Auth, url: string, http: Http, now: () => Date): TokenProvider {
   if ('unsafe' in auth) {
     const called = URL.parse(url);
-    if (called === null || !isLoopbackHost(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
+    if (called === null || !isLocalHost(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
     return async () => signJwtWithWellKnownSecret(auth.unsafe.user, auth.unsafe.audience, now());
   }
   let cached = { token: '', until: 0 };
@@ -58,6 +58,9 @@ export function createTokenProvider(auth: Auth, url: string, http: Http, now: ()
     return cached.token;
   };
 }
+
+/** This machine, or a name without a domain, as a service has in the network of its containers. */
+const isLocalHost = (hostname: string): boolean => isLoopbackHost(hostname) || /^[\w-]+$/.test(hostname);
 
 /** Returns a warning if `auth` uses self-signed test tokens (secret `unsafe`), which anybody can forge. */
 export function getUnsafeAuthWarning(auth: object): string | undefined {
@@ -206,6 +209,6 @@ export const NotAToken = defineError('NotAToken', 'violation', (where: string) =
 ]);
 
 export const UnsafeAuthRefused = defineError('UnsafeAuthRefused', 'usage', (origin: string) => [
-  `auth: unsafe is only for a validator on this machine (localhost, *.localhost, 127.0.0.1), not for ${origin}`,
+  `auth: unsafe is only for a validator on this machine or in the same network of containers (localhost, *.localhost, 127.0.0.1, or a name without a dot), not for ${origin}`,
   'Turn on authentication at that validator, and give tokenUrl, clientId and clientSecret.',
 ]);

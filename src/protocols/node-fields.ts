@@ -1,13 +1,14 @@
 import * as z from 'zod';
 import { NodeName } from '../core/names.ts';
 import { SPREAD_SECONDS } from '../core/sets/run.ts';
-import { BytesPerSecond, PostgresUrl, Seconds } from './values.ts';
+import { BytesPerSecond, PostgresUrl, Seconds, Secret } from './values.ts';
 import { Volume } from './volumes.ts';
 
 export const Postgres = z.strictObject({
   url: PostgresUrl.describe(
     'postgres://user@host:port/database. If it has a password, the place of a secret with the address',
   ),
+  password: Secret.optional().describe('The password of the user in url'),
   database: z
     .strictObject({ command: z.string().min(1).describe('Prints its name, such as docker exec NODE printenv NAME') })
     .optional()

@@ -13,12 +13,12 @@ const source = {
 };
 
 /** PostgreSQL connection settings used to read how far a restored RDS database has got in the ledger. */
-const Positions = Postgres.pick({ url: true, sslRootCert: true });
+const Positions = Postgres.pick({ url: true, password: true, sslRootCert: true });
 
 /** How a component's database is replicated to its standby server. */
 const Replication = z.strictObject({
   mode: z.enum(MODES).optional().describe('What `doctor` and `serve` expect: synchronous, asynchronous or none'),
-  standby: Postgres.pick({ url: true, sslRootCert: true, via: true, tools: true })
+  standby: Postgres.pick({ url: true, password: true, sslRootCert: true, via: true, tools: true })
     .optional()
     .describe('The standby that takes over. `restore failover` reads its position'),
 });

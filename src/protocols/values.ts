@@ -91,7 +91,7 @@ export const URL_PARAMETERS: ReadonlySet<string> = new Set(['host', 'sslmode', '
 const PlainPostgresUrl = z
   .url({ protocol: /^postgres(ql)?$/, error: 'write postgres://user@host:port/database, or { env: NAME }' })
   .refine((url) => (URL.parse(url)?.password ?? '') === '', {
-    error: 'this address has a password: write { env: NAME }, and put the address into that variable',
+    error: 'this address has a password: take it out, and write `password: { env: NAME }` beside `url`',
   })
   .refine((url) => [...(URL.parse(url)?.searchParams.keys() ?? [])].every((name) => URL_PARAMETERS.has(name)), {
     error: `only the parameters ${[...URL_PARAMETERS].join(', ')} are supported: remove the others`,

@@ -159,19 +159,25 @@ describe('unsafe auth', () => {
     expect(signature).toBe(createHmac('sha256', 'unsafe').update(`${header}.${claims}`).digest('base64url'));
   });
 
-  test.each(['http://localhost', 'http://127.0.0.1:5003/x', 'http://[::1]/', 'http://wallet.localhost:80/'])(
-    'is for %s',
-    (url) => {
-      expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
-    },
-  );
+  test.each([
+    'http://localhost',
+    'http://127.0.0.1:5003/x',
+    'http://[::1]/',
+    'http://wallet.localhost:80/',
+    'http://validator:5003',
+  ])('is for %s', (url) => {
+    expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
+  });
 
-  test.each(['https://validator.example', 'http://10.0.0.5', 'http://localhost.example', 'http://127.example'])(
-    'is refused for %s',
-    (url) => {
-      expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
-    },
-  );
+  test.each([
+    'https://validator.example',
+    'http://10.0.0.5',
+    'http://localhost.example',
+    'http://127.example',
+    'http://167772165',
+  ])('is refused for %s', (url) => {
+    expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
+  });
 
   test('comes with a warning, and client credentials do not', () => {
     expect(getUnsafeAuthWarning({ unsafe })).toMatch(/anybody can make/);

@@ -13,7 +13,12 @@ import { Run } from '../../core/sets/run.ts';
 import { type SourceIdentity, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
 import { parseUserTime } from '../../core/time/parse-time.ts';
 import { toSlot } from '../../core/time/schedule.ts';
-import { encodeUrlPassword, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
+import {
+  encodeUrlPassword,
+  type PostgresSource,
+  parseConnection,
+  setUrlPassword,
+} from '../../io/postgres/connection.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { type LoadedConfig, NotSupportedYet } from './config.ts';
@@ -88,8 +93,9 @@ export async function resolvePostgresSource(
   postgres: PostgresConfig,
   databaseName?: string,
 ): Promise<PostgresSource> {
-  const { url, database, sslRootCert, via, tools } = postgres;
-  const configuredUrl = typeof url === 'string' ? url : await readSecret(url, secrets);
+  const { url, password, database, sslRootCert, via, tools } = postgres;
+  const address = typeof url === 'string' ? url : await readSecret(url, secrets);
+  const configuredUrl = password === undefined ? address : setUrlPassword(address, await readSecret(password, secrets));
   return {
     url:
       database === undefined

@@ -96,6 +96,10 @@ export function encodeUrlPassword(urlText: string): string {
   return `${scheme}${encodeURIComponent(user)}:${encodeURIComponent(password.join(':'))}@${server}`;
 }
 
+/** Puts a password into an address, in place of any that it has. */
+export const setUrlPassword = (urlText: string, password: string): string =>
+  encodeUrlPassword(urlText).replace(/^([a-z]+:\/\/[^:/]*)(?::[^/]*)?@/, `$1:${encodeURIComponent(password)}@`);
+
 /** Parameters that a URL may have. */
 export const URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcert'];
 

@@ -15,6 +15,7 @@ import {
   UnknownNode,
 } from '../../../src/features/shared/config.ts';
 import { buildBackupRunInput, parseSlot, prepareNodeDatabasesAndOrder } from '../../../src/features/shared/nodes.ts';
+import { parseConnection } from '../../../src/io/postgres/connection.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
@@ -48,6 +49,20 @@ describe('prepareNodeDatabasesAndOrder', () => {
     expect(plan.waves).toEqual([['participant', 'mediator'], ['sequencer']]);
     expect(databases.get('sequencer')).toEqual({ url: urls.SEQUENCER_DB_URL, sslRootCert: '/etc/./db-ca.pem' });
   });
+
+  test.each(['postgres://s@db.internal/sequencer', 'postgres://s:old/one@db.internal/sequencer'])(
+    'adds a password of any characters to %s',
+    async (url) => {
+      const password = 'p$&$1@:/?#%41 ü';
+      const text = synchronizer.replace('url: { env: SEQUENCER_DB_URL }', '$&, password: { env: PASSWORD }');
+      const { databases } = await prepare({ ...urls, SEQUENCER_DB_URL: url, PASSWORD: password }, text);
+      expect(parseConnection(databases.get('sequencer') ?? { url })).toMatchObject({
+        user: 's',
+        host: 'db.internal',
+        password,
+      });
+    },
+  );
 
   test('names the variable that is missing', async () => {
     const { MEDIATOR_DB_URL: _, ...rest } = urls;
