@@ -68,8 +68,10 @@ export async function claimSlotLease<M extends ManifestFields>(
     const highestFence = await findHighestFence(ports.vault, log.getRunsPrefix(node, slot));
     // Without a lease or files nobody has worked on this slot, so it has no manifest.
     const searched = latest !== undefined || highestFence > 0;
-    const since = latest?.value.head ?? 0;
-    const manifest = searched ? await findSlotManifest(ports.vault, log, { node, slot }, since) : undefined;
+    const findAfter = (seq: number) => findSlotManifest(ports.vault, log, { node, slot }, seq);
+    let manifest = searched ? await findAfter(latest?.value.head ?? 0) : undefined;
+    // A catch-up may have given the backup a lower number than its lease expects.
+    if (latest?.value.state === 'sealed') manifest ??= await findAfter(0);
     if (manifest !== undefined) return { outcome: 'sealed', manifest };
     // We hold the lease already: this run is retrying its claim, because the response to the first call was lost.
     if (latest?.value.state === 'held' && latest.value.holder === holder) {

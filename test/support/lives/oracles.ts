@@ -236,8 +236,6 @@ export function judgeSchedule(world: World): void {
   if (world.deleted.some(({ store }) => store === world.vault)) return;
   for (const node of world.setup.nodes.filter((each) => !world.frozen.has(each))) {
     const age = world.clockTime - (world.listBackups(world.vault, node).at(-1)?.clockTime ?? 0);
-    // A known limit: if a catch-up has renumbered a backup from the future, the run for its slot fails. The next one works.
-    if (age < 0 && age > -INTERVAL && world.vault.listKeys('forks/').length > 0) continue;
     if (age < -CLOCK_TOLERANCE || age > INTERVAL + 10 * MINUTE) world.fail(SCHEDULE, `${node} was not backed up`);
   }
 }

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import * as z from 'zod';
+import { describeSchemaError } from '../../../core/schema-error.ts';
 import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
 import { writeFileAtomically } from '../../../io/system/replace-file.ts';
 import { readTextFile } from '../../../io/text-file.ts';
@@ -69,7 +70,7 @@ export async function readSettingsIfPresent(folder: string): Promise<PluginSetti
     if (getErrorCode(error) === 'ENOENT') return undefined;
     throw new SettingsUnusable(
       file,
-      error instanceof z.ZodError ? z.prettifyError(error) : getErrorMessage(error),
+      error instanceof z.ZodError ? describeSchemaError(error) : getErrorMessage(error),
       CORRECT_FILE_REMEDY,
     );
   }
