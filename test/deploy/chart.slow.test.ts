@@ -95,7 +95,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(renderChart({ config: 'network: acme' }).map(({ kind }) => kind)).not.toContain('Job');
   });
 
-  test('leads the config’s console.url to the console, and opens no such port without one', () => {
+  test('routes console.url to the console, and opens no console port without it', () => {
     expect(findResource(resources, 'Ingress').spec).toMatchObject({
       tls: [{ hosts: ['tools.example.test'] }],
       rules: [

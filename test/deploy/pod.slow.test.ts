@@ -89,7 +89,7 @@ function defineTests() {
     expect((await stat(join(cluster.folder, 'backup-ledgerhold/vault'))).uid).toBe(1000);
   });
 
-  test('doctor is content with the pod', async () => {
+  test('doctor passes in the pod', async () => {
     const doctor = startPod(cluster, renderChart(values), 'Deployment', ['doctor', '--json']);
     expect(await waitForResult(doctor)).toMatchObject({ status: 0, json: { ok: true } });
   });

@@ -31,7 +31,7 @@ describeWithPrograms(['promtool'], 'the rules', () => {
   });
   const assessed = (network: string) => `assessment_timestamp_seconds{network="${network}"}`;
 
-  test('fire for each alarm of serve, and when serve hangs or is gone', async () => {
+  test('alerts fire for each alarm of serve, and when serve hangs or is gone', async () => {
     const alarms = listRules().flatMap(({ expr, labels }) => (expr.includes('alarm_raised') ? [labels.alarm] : []));
     const tests = [
       ...alarms.map((alarm) => {
@@ -130,7 +130,7 @@ function defineScrapeTests() {
     expect(runProgram(['promtool', 'check', 'metrics'], text)).toBe('');
   });
 
-  test('every query of the dashboard has an answer', async () => {
+  test('every dashboard query returns data', async () => {
     const text = await readFile(join(ROOT, 'deploy/helm/monitoring/dashboard.json'), 'utf8');
     const { panels } = JSON.parse(text.replaceAll('$network', 'acme')) as ReturnType<typeof createDashboard>;
     await waitForSeries('count_over_time(ledgerhold_needs_attention[1m]) > 1');

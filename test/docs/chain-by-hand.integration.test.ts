@@ -40,7 +40,7 @@ async function copyIn(folder: string): Promise<string> {
   return join(folder, chain, '..');
 }
 
-describe('what the documents say to do by hand', () => {
+describe('the manual procedures in the docs', () => {
   test('verifies a member’s copy with openssl and sha256sum, and finds a changed file, record and manifest', async () => {
     await using it = await delivered();
     const copy = await copyIn(join(it.cwd, 'bank-b'));
@@ -69,7 +69,7 @@ describe('what the documents say to do by hand', () => {
     await expect(check(stranger)).rejects.toThrow();
   });
 
-  test('puts the files of a history into the order of their blocks', async () => {
+  test('sorts a history’s files by block number', async () => {
     await using it = await delivered();
     const { stdout } = await pasted('protocols/ethereum.md', 'sort -n', join(it.cwd, 'vault/chain/consortium'));
     const files = stdout.trim().split('\n');
@@ -79,7 +79,7 @@ describe('what the documents say to do by hand', () => {
     expect(verified.json()).toMatchObject({ code: 'PROVEN', blocks: 90 });
   });
 
-  test('makes a vault of a member’s copy, and the chain goes on in it', async () => {
+  test('turns a member’s copy into a vault, in which the chain’s backups continue', async () => {
     await using it = await delivered();
     await cp(await copyIn(join(it.cwd, 'bank-b')), join(it.cwd, 'new-vault'), { recursive: true });
     const door = ['--vault', 'new-vault', '--public-key', 'public-key.pem'];

@@ -11,7 +11,7 @@ function keysOf(schema: unknown): string[] {
   return [...named, ...Object.values(schema).flatMap(keysOf)];
 }
 
-test('every key of the config is on its page, or on a page that this links to', () => {
+test('every config key is documented on the config page or one that it links to', () => {
   const page = at('docs/config.md');
   const linked = [...page.matchAll(/\]\(([a-z0-9/-]+\.md)/g)].map(([, path]) => at(`docs/${path}`));
   const words = new Set([page, ...linked].join('\n').match(/\w+/g));

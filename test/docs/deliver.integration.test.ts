@@ -45,7 +45,7 @@ async function allows(action: string, resource: string, owner: string): Promise<
 
 const share = (key: string) => `arn:aws:s3:::any/${PREFIX}${key}`;
 
-describe('the role that docs/deliver.md has an operator make', () => {
+describe('the IAM role described in docs/deliver.md', () => {
   test.each([
     ['s3:PutObject', share('chain/x'), MEMBER],
     ['s3:AbortMultipartUpload', share('chain/x'), MEMBER],
@@ -73,7 +73,7 @@ describe('the role that docs/deliver.md has an operator make', () => {
     expect(await allows(action, resource, owner)).toBe(false);
   });
 
-  test('trusts one principal, which is no whole account', () => {
+  test('trusts one principal, not a whole account', () => {
     expect(policyCalled('trust').Statement).toEqual([
       { Effect: 'Allow', Principal: { AWS: expect.stringMatching(/:role\//) }, Action: 'sts:AssumeRole' },
     ]);

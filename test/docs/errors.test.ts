@@ -58,7 +58,7 @@ function rows(): string[] {
 }
 
 describe('docs/errors.md', () => {
-  test('has every error once, with the exit code that it really ends with', () => {
+  test('lists every error once, with its real exit code', () => {
     expect(classes().length).toBeGreaterThan(90);
     expect(rows()).toEqual(classes());
   });

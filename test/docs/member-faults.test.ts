@@ -45,7 +45,7 @@ const rows = (): string[] =>
     .map(([, name = '']) => name)
     .sort();
 
-test('docs/member-faults.md has every fault that a member may meet once, and no other', () => {
+test('docs/member-faults.md lists every member fault exactly once', () => {
   expect(names().length).toBeGreaterThan(20);
   expect(rows()).toEqual(names());
 });

@@ -22,7 +22,7 @@ describeWithEmulator('ministack', 'the example app that defines its databases in
   });
   afterAll(() => ministack?.stop());
 
-  test('is backed up and judged by the name of its stack', async () => {
+  test('the stack’s name is enough to back up and check the node', async () => {
     expect(await run('--stack', 'Ledger', 'backup')).toMatchObject({ ok: true });
     const { assessment } = await run('--stack', 'Ledger', 'status');
     expect(assessment.recovery).toMatchObject([{ node: 'canton-1', restorable: 'yes', backup: 'canton-1/1' }]);

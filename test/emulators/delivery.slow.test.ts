@@ -45,7 +45,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(receipts.filter((key) => key.endsWith('.json')).length).toBeGreaterThan(0);
   });
 
-  test('its schedule starts it', async () => {
+  test('the schedule starts a delivery', async () => {
     await fixture.join('bank-b');
     const before = (await fixture.starts()).length;
     await fixture.setHourly('ENABLED', 'rate(1 minute)');
@@ -97,7 +97,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     ['DeliverMember', 'sts:AssumeRole', 'DeliveryRoleUnusable', 'bank-i'],
     ['DeliverMember', 's3:PutObject', 'VaultUnavailable', 'bank-j'],
     ['DeliverMember', 'kms:Sign', 'KmsKeyUnusable', 'bank-k'],
-  ])('without one grant a delivery fails by name: %s may not %s', async (role, action, name, member) => {
+  ])('removing one grant fails the delivery with a named error: %s may not %s', async (role, action, name, member) => {
     await fixture.join(member);
     const grantAgain = await fixture.withhold(role, action);
     try {

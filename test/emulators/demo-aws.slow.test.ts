@@ -96,7 +96,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     await expectNothingLeft(stdout);
   });
 
-  describe('that has run to its end', () => {
+  describe('a finished demo', () => {
     let result: ProgramResult;
     let deployment: Deployment;
     let connection: Ministack['connection'];
@@ -126,7 +126,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     const runOnVault = (...args: string[]) =>
       run(...args, '--vault', deployment.vault, '--public-key', deployment.publicKey);
 
-    test('has shown every part on one screen, beside the 4 lines of npm', () => {
+    test('prints all parts on one screen, with room for the 4 lines of npm', () => {
       const lines = result.stdout.trimEnd().split('\n');
       expect(lines.length).toBeLessThanOrEqual(20);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
@@ -142,12 +142,12 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(await waitForResult(child)).toMatchObject({ status: 0, stdout: expect.stringContaining('is running') });
     });
 
-    test('is not kept twice', async () => {
+    test('only one demo can be kept at a time', async () => {
       const second = await waitForResult(start(['--keep']));
       expect(second).toMatchObject({ status: 2, stderr: expect.stringContaining('-- --stop') });
     });
 
-    test('stores a report at the schedule’s call, which verifies', async () => {
+    test('a scheduled call stores a report that verifies', async () => {
       const schedule = (await listSchedules({ connection })).find(({ Target }) => Target.Input === '{"last":"day"}');
       const answer = await new LambdaClient(connection).send(
         new InvokeCommand({ FunctionName: schedule?.Target.Arn, Payload: schedule?.Target.Input ?? '' }),

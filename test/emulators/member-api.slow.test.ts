@@ -103,7 +103,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     expect(back).toMatchObject({ status: 200, json: { state: 'invited', n: 3 } });
   });
 
-  test('nobody speaks for another member, whatever IAM allows', async () => {
+  test('no member can act for another, whatever IAM allows', async () => {
     const bob = await user('bob', ['*']);
     const refused = { status: 403, json: { error: { name: 'NotYourMember' } } };
     expect(await call(bob, 'PUT', '/members/bank-b/destination', BUCKET)).toMatchObject(refused);
@@ -123,7 +123,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     expect((await call(olga, 'GET', '/nodes/consortium/backup')).json).toMatchObject({ enabled: true, version: 1 });
   });
 
-  test('the operator lists a chain’s history and downloads a file of it, and no member does', async () => {
+  test('the operator can list and download a chain’s history, and members cannot use that route', async () => {
     const eve = await user('eva', ['members/*']);
     const omar = await user('omar', ['nodes/*']);
     const { vault, close } = await opened();

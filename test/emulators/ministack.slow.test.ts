@@ -50,7 +50,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await listVaultKeys(network)).toEqual(before);
   });
 
-  test('a run without its database fails by name, its lease says why, and the next one heals', async () => {
+  test('a run without its database fails with a named error in its lease, and the next run succeeds', async () => {
     const slot = '2026-11-24T20:00:00Z';
     const run = {
       ...buildRunRequest(slot),

@@ -76,21 +76,24 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     ['instance', 'ledger', 'postgres', ['restore', 'done']],
     ['cluster', 'aurora', 'aurora-postgresql', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', 'postgres', ['restore', 'done']],
-  ] as const)('%s %s is captured, known by its tags and restored beside itself', async (kind, id, engine, steps) => {
-    const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
-    expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
-    const found = await createSnapshotRestorer(client).snapshot(target);
-    expect([found?.status, matchesSnapshotReferenceTags(target, found?.tags ?? {})]).toEqual(['available', true]);
-    const copy = await runRestoreSteps(target, place());
-    expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
-    expect((await runRestoreSteps(target, place())).steps).toEqual(['done']);
-  });
+  ] as const)(
+    '%s %s is snapshotted, found by its tags and restored as a new resource',
+    async (kind, id, engine, steps) => {
+      const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
+      expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
+      const found = await createSnapshotRestorer(client).snapshot(target);
+      expect([found?.status, matchesSnapshotReferenceTags(target, found?.tags ?? {})]).toEqual(['available', true]);
+      const copy = await runRestoreSteps(target, place());
+      expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
+      expect((await runRestoreSteps(target, place())).steps).toEqual(['done']);
+    },
+  );
 
   test.each([
     ['instance', 'ledger', ['restore', 'done']],
     ['cluster', 'aurora', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', ['restore', 'done']],
-  ] as const)('%s %s goes back to a time in its log, beside itself', async (kind, id, steps) => {
+  ] as const)('%s %s is restored to a point in time as a new resource', async (kind, id, steps) => {
     const asked = Date.now();
     const reach = await createRestoreWindowReader(client)({ kind, id });
     if (reach === undefined) throw new Error(`${id} has a log`);
@@ -106,7 +109,7 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     expect((await runRestoreSteps({ ...captured, log }, place())).steps).toEqual(['done']);
   });
 
-  test('a cluster’s snapshot that is gone is missed, and nothing is restored of it', async () => {
+  test('a missing cluster snapshot is reported, and nothing is restored from it', async () => {
     const target = await captureRestoreTarget({ kind: 'cluster', id: 'aurora' }, 'aurora-again', place());
     const { id } = target.snapshot;
     await client.send(new DeleteDBClusterSnapshotCommand({ DBClusterSnapshotIdentifier: id }));

@@ -113,7 +113,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(calls[0]?.input).toMatchObject({ holder: expect.stringContaining(':execution:backup:') });
   });
 
-  test('tries again what can heal, by the name of its class', async () => {
+  test('retries temporary errors, matched by class name', async () => {
     const { functions, names } = steps((call, times) => {
       if (call === 'startCapture participant' && times < 3) throw AWAY;
     });
@@ -122,7 +122,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(names().filter((name) => name === 'startCapture participant')).toHaveLength(3);
   });
 
-  test('gives up on what does not heal when its attempts are spent', async () => {
+  test('gives up when the retries are used up', async () => {
     const { functions, names } = steps((call) => {
       if (call === 'startCapture participant') throw AWAY;
     });
@@ -184,14 +184,14 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(calls.at(-1)).toMatchObject({ call: 'failRun', input: { failure: { Error: 'States.Timeout' } } });
   });
 
-  test('stops a run that takes too long as a whole, here longer than three seconds', async () => {
+  test('stops a run that exceeds its overall time limit', async () => {
     const { functions } = steps();
     moto.become({ ...functions, pollCapture: async () => ({ ended: false, waitSeconds: 1 }) });
     const short = await moto.create('short', { ...definition(), TimeoutSeconds: 3 });
     expect(await runStateMachine(moto.sfn, short, { run })).toMatchObject({ status: 'TIMED_OUT' });
   });
 
-  test('starts once under one name with one input, and refuses the name for another', async () => {
+  test('starts only once for the same name and input, and refuses that name with other input', async () => {
     const { functions, names } = steps();
     moto.become(functions);
     const start = (slot: string) =>

@@ -75,7 +75,7 @@ describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decide
     expect(keys.map(({ key }) => key)).toEqual(chain.keys.map(({ text }) => text));
   });
 
-  test('whose password is wrong ends a run by name, and the next one heals', async () => {
+  test('a wrong password fails the run with a named error, and the next run succeeds', async () => {
     const tell = (SecretString: string) => secrets.send(new PutSecretValueCommand({ SecretId: secret, SecretString }));
     await tell('wrong');
     const ended = await network.run({ run: runAt('2026-11-24T17:00:00Z') });
@@ -84,7 +84,7 @@ describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decide
     expect(await network.run({ run: runAt('2026-11-24T17:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
   });
 
-  test('comes back, once it is stopped, on a new node from the bucket', async () => {
+  test('a stopped node is restored from the bucket onto a new node', async () => {
     const balances = master.answer('getmultibalances');
     await master[Symbol.asyncDispose]();
     await using fresh = await startNode({ chain: chain.chain, password });

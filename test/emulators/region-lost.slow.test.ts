@@ -59,7 +59,7 @@ describeWithEmulator('ministack', 'a network whose Region is lost', (python) => 
     await ministack?.stop();
   });
 
-  test('goes on from its second vault, with the next number', async () => {
+  test('backups continue from the second vault, with the next number', async () => {
     const app = await createCdkApp(ministack, CONFIG);
     const refused = { name: 'NothingRetained', message: expect.stringContaining('Ledgerhold-acme-Second') };
     expect((await runLedgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: false, error: refused });

@@ -45,13 +45,13 @@ describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a s
     expect(await left()).toEqual([]);
   });
 
-  test('which leaves nothing when it is stopped in the middle', async () => {
+  test('leaves nothing behind when it is interrupted', async () => {
     const { code, stdout } = await run(HERE, (child) => child.kill('SIGINT'));
     expect([code, stdout.includes('Removed all of it')]).toEqual([1, true]);
     expect(await left()).toEqual([]);
   });
 
-  test('which makes nothing without an account, or in another one', async () => {
+  test('creates nothing without an account, or in the wrong one', async () => {
     expect(await run([])).toMatchObject({ code: 2, stderr: expect.stringContaining('--account') });
     const other = await run(['--account', '222222222222', '--region', REGION]);
     expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining(`for account ${ACCOUNT}`) });

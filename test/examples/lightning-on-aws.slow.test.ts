@@ -28,14 +28,14 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('the example of a replica on AWS', () => {
-  test('lets only the node in, and only to the replica', () => {
+  test('admits only the node, and only to the replica’s port', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroup', {
       SecurityGroupIngress: [Match.objectLike({ CidrIp: '203.0.113.7/32', FromPort: 9740, ToPort: 9740 })],
     });
     expect(Object.keys(template.findResources('AWS::EC2::SecurityGroupIngress'))).toEqual([]);
   });
 
-  test('keeps disk and vault, whatever becomes of the stack', () => {
+  test('keeps the disk and the vault if the stack is deleted', () => {
     template.hasResource('AWS::S3::Bucket', { DeletionPolicy: 'Retain' });
     template.hasResourceProperties('AWS::EC2::Instance', {
       DisableApiTermination: true,

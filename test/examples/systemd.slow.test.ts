@@ -14,7 +14,7 @@ const unit = (name = 'systemd/ledgerhold') =>
 
 describeWithSystemd('a systemd unit, where systemd-analyze is installed', () => {
   test.each(['systemd/ledgerhold', 'lightning/ledgerhold-replica', 'lightning/ledgerhold-ship'])(
-    '%s is one that systemd understands',
+    'systemd accepts %s',
     async (name) => {
       const dir = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
       try {
@@ -32,7 +32,7 @@ describeWithSystemd('a systemd unit, where systemd-analyze is installed', () => 
 });
 
 describe('the systemd unit', () => {
-  test('holds no secret, gains no right, and does not start again with a wrong config', async () => {
+  test('contains no secret, gains no privileges, and does not restart on an invalid config', async () => {
     const lines = (await unit()).split('\n');
     expect(lines.filter((line) => line.startsWith('Environment='))).toEqual([]);
     for (const line of [

@@ -47,7 +47,7 @@ describe('the CLI’s bundle', () => {
     ).toEqual([]);
   });
 
-  test('has the modules of its threads beside it', () => {
+  test('includes its worker thread modules', () => {
     expect(Object.keys(outputs).map((file) => file.split('/').at(-1))).toEqual(
       expect.arrayContaining(['verify-file-worker.js', 'seal-worker.js']),
     );

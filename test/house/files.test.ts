@@ -6,13 +6,13 @@ const root = resolve(import.meta.dirname, '../..');
 const read = (file: string) => readFileSync(join(root, file), 'utf8');
 const json = <T = Record<string, unknown>>(file: string) => JSON.parse(read(file)) as T;
 
-describe('the house', () => {
-  test('has its licence, and says the same in package.json', () => {
+describe('the repository', () => {
+  test('has a license that matches package.json', () => {
     expect(read('LICENSE')).toContain('Apache License');
     expect(json('package.json')['license']).toBe('Apache-2.0');
   });
 
-  test('locks packages by digest and not by host; those of other systems by version at least', () => {
+  test('the lock file pins packages by digest without a host, and other platforms’ by version', () => {
     const odd = Object.entries(locked()).filter(
       ([path, { resolved, integrity, inBundle, optional }]) =>
         path !== '' && (resolved !== undefined || (integrity ?? inBundle ?? optional) === undefined),
@@ -20,7 +20,7 @@ describe('the house', () => {
     expect(odd.map(([path]) => path)).toEqual([]);
   });
 
-  test('locks the packages of every system, or npm ci refuses the file', () => {
+  test('the lock file has every platform’s packages, which npm ci requires', () => {
     const packages = locked();
     const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
       Object.keys(optionalDependencies).filter(
@@ -31,7 +31,7 @@ describe('the house', () => {
     expect(missing).toEqual([]);
   });
 
-  test('depends at run time only on packages whose licences let it be used anywhere', () => {
+  test('all runtime dependencies have permissive licenses', () => {
     const permissive = /^(Apache-2\.0|MIT|ISC|BSD-[23]-Clause|0BSD|BlueOak-1\.0\.0|Unlicense|PostgreSQL|CC0-1\.0)$/;
     const odd = [...runtimePackages()]
       .map((name) => ({ name, licence: String(json(`node_modules/${name}/package.json`)['license']) }))

@@ -33,8 +33,8 @@ function reaches(known: Map<string, Set<string>>, from: string, to: string, seen
   return [...(known.get(from) ?? [])].some((next) => next === to || reaches(known, next, to, seen));
 }
 
-describe('subjects', () => {
-  test.each(['src/core', 'src/vault', 'src/aws', 'lib'])('of %s know each other one way at most', (layer) => {
+describe('folders', () => {
+  test.each(['src/core', 'src/vault', 'src/aws', 'lib'])('the folders of %s have no import cycle', (layer) => {
     const known = knownBy(layer);
     expect(known.size).toBeGreaterThan(1);
     expect([...known.keys()].filter((subject) => reaches(known, subject, subject))).toEqual([]);

@@ -37,7 +37,7 @@ const decrypt = (bytes: Uint8Array, piece = 100_000) =>
   collect(createAgeDecryption(key.identity)(splitIntoChunks(bytes, piece)));
 
 describe('age encryption', () => {
-  test.each(sizes)('gives back %i bytes, whatever pieces they come in', async (size) => {
+  test.each(sizes)('round-trips %i bytes in chunks of any size', async (size) => {
     const plain = createSampleBytes(size);
     for (const piece of [7919, KIB64, 5 * KIB64 + 3]) {
       expect((await decrypt(await encrypt(plain, piece), piece + 1)).equals(plain)).toBe(true);
@@ -197,7 +197,7 @@ describe('the source', () => {
     expect(closed).toBe(true);
   });
 
-  test('that fails makes the filter fail with that very error', async () => {
+  test('a source’s error is passed on unchanged', async () => {
     const failure = new Error('the pipe broke');
     async function* source() {
       yield createSampleBytes(100);
@@ -221,12 +221,12 @@ withAge(`the standard age tool${hasAge ? '' : ' (skipped: no age on the PATH)'}`
     return stdout;
   };
 
-  test.each(sizes)('opens what we wrote of %i bytes', async (size) => {
+  test.each(sizes)('the age tool decrypts our file of %i bytes', async (size) => {
     const opened = age(['-d', '-i', join(folder, 'identity.txt')], await encrypt(createSampleBytes(size)));
     expect(opened.equals(createSampleBytes(size))).toBe(true);
   });
 
-  test.each(sizes)('writes what we open, of %i bytes', async (size) => {
+  test.each(sizes)('we decrypt the age tool’s file of %i bytes', async (size) => {
     const written = join(folder, 'written.age');
     age(['-r', other.recipient, '-r', key.recipient, '-o', written], createSampleBytes(size));
     expect((await decrypt(readFileSync(written))).equals(createSampleBytes(size))).toBe(true);

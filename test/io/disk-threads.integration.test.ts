@@ -19,7 +19,7 @@ function threads(environment: NodeJS.ProcessEnv): number {
   return Number(stdout);
 }
 
-test('a process has the threads that several disks keep busy, unless somebody has decided otherwise', () => {
+test('the thread pool is sized for several disks, unless the user has set its size', () => {
   const own = threads({ UV_THREADPOOL_SIZE: '4' });
   const { UV_THREADPOOL_SIZE: _, ...unset } = process.env;
   expect(own).toBeGreaterThan(0);

@@ -65,11 +65,11 @@ describe('parseAllowedUrl', () => {
     expect(() => parseAllowedUrl(url, outbound)).toThrow(OriginNotAllowed);
   });
 
-  test('says nothing of a password in a URL', () => {
+  test('never prints a URL’s password', () => {
     expect(() => parseAllowedUrl('https://user:hunter2@named.example/', outbound)).toThrow(/^(?!.*hunter2)/s);
   });
 
-  test('no spelling of an IPv4 address passes, unless that very origin is named', () => {
+  test('no spelling of an IPv4 address is allowed unless that exact origin is listed', () => {
     fc.assert(
       fc.property(literal4, fc.constantFrom('http', 'https'), (host, scheme) => {
         expect(() => parseAllowedUrl(`${scheme}://${host}/`, outbound)).toThrow(OriginNotAllowed);
@@ -77,7 +77,7 @@ describe('parseAllowedUrl', () => {
     );
   });
 
-  test('a private or loopback address passes by its plain spelling only, where that origin is named', () => {
+  test('a private or loopback address is allowed only in plain form, and if its origin is listed', () => {
     const names = fc.oneof(
       fc.tuple(fc.constantFrom('10', '127'), byte, byte, byte).map((parts) => parts.join('.')),
       fc.constantFrom('192.168.1.1', '172.31.0.9', '[::1]', '[fd12::1]', '[::ffff:7f00:1]'),
@@ -94,7 +94,7 @@ describe('parseAllowedUrl', () => {
   });
 
   test.each(['http://169.254.169.254/latest', 'http://0.0.0.0/', 'http://[fe80::1]/', 'http://[fd00:ec2::254]/'])(
-    '%s stays refused even where it is named',
+    '%s is refused even if it is listed',
     (url) => {
       expect(() => parseAllowedUrl(url, createOriginAllowlist([url]))).toThrow(AddressRefused);
     },
@@ -145,11 +145,11 @@ describe('createGuardedLookup', () => {
       createGuardedLookup(opened, resolved)('host.example', { all: true }, done);
     });
 
-  test('gives all addresses of a name when each may be called', async () => {
+  test('returns all addresses of a name if each is allowed', async () => {
     await expect(lookup(false, '8.8.8.8', '2606:4700::1111')).resolves.toHaveLength(2);
   });
 
-  test('one address that may not be called refuses the name', async () => {
+  test('one forbidden address refuses the whole name', async () => {
     await expect(lookup(false, '8.8.8.8', '127.0.0.1')).rejects.toThrow(AddressRefused);
     await expect(lookup(false, '10.0.0.1')).rejects.toThrow(AddressRefused);
     await expect(lookup(true, '10.0.0.1')).resolves.toHaveLength(1);
@@ -161,7 +161,7 @@ describe('createGuardedLookup', () => {
   });
 
   test.each(['localhost', 'wallet.localhost', 'a.b.localhost.'])(
-    '%s is this machine, without asking anybody',
+    '%s resolves to this machine without DNS',
     async (host) => {
       const found = await new Promise((resolve, reject) => {
         const ask = () => Promise.reject(new Error('asked'));

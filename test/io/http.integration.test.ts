@@ -42,7 +42,7 @@ describe('a guarded call', () => {
     expect(answer.body.toString()).toBe(`wallet.localhost:${server.port}`);
   });
 
-  test('connects to the address it has checked, whatever the name says afterwards', async () => {
+  test('connects to the address that it checked, even if DNS changes afterwards', async () => {
     await using server = await serve((_, response) => response.end('pinned'));
     const url = `http://rebound.example:${server.port}/`;
     const addresses = ['127.0.0.1', '169.254.169.254'];
@@ -93,7 +93,7 @@ describe('a guarded call', () => {
     expect(await failure(server.origin, { maxBytes: 999 })).toMatchObject({ name: 'BodyTooLarge' });
   });
 
-  test('hands over a long body piece by piece, and overwrites each after its use', async () => {
+  test('streams a long body in chunks, and overwrites each after use', async () => {
     await using server = await serve((_, response) => response.end(Buffer.alloc(300_000, 'a')));
     const pieces: Uint8Array[] = [];
     let size = 0;
@@ -111,7 +111,7 @@ describe('a guarded call', () => {
     expect(pieces.flatMap((piece) => [...piece]).some((byte) => byte !== 0)).toBe(false);
   });
 
-  test('hands over no other answer than a 200, and fails if the taker does', async () => {
+  test('streams only a 200 response, and fails if the consumer does', async () => {
     await using server = await serve((request, response) =>
       response.writeHead(request.url === '/' ? 200 : 429).end('busy'),
     );
@@ -121,7 +121,7 @@ describe('a guarded call', () => {
     await expect(http(`${server.origin}/`, { consumeBody: take })).rejects.toThrow('full');
   });
 
-  test('unpacks nothing', async () => {
+  test('does not decompress responses', async () => {
     await using server = await serve((request, response) => {
       expect(request.headers['accept-encoding']).toBe('identity');
       response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync(Buffer.alloc(1 << 20)));
@@ -143,7 +143,7 @@ describe('a host that does not answer as it should', () => {
     });
   });
 
-  test('is called by the name that it is given, where its path is a secret', async () => {
+  test('errors use the given label if the URL’s path is a secret', async () => {
     await using server = await serve((_, response) => response.destroy());
     const url = `${server.origin}/v2/${SENTINEL}`;
     const error = await captureRejection(createGuardedHttp(createOriginAllowlist([url]))(url, { name: 'validator-1' }));
@@ -178,13 +178,13 @@ describe('a host that does not answer as it should', () => {
   test.each([
     ['before the headers', () => undefined],
     ['in the body', (_: unknown, response: { write(text: string): void }) => response.write(SENTINEL)],
-  ])('runs into the deadline if it stalls %s', async (_, handler) => {
+  ])('hits the deadline if the host stalls %s', async (_, handler) => {
     await using server = await serve(handler);
     const error = await failure(`${server.origin}/slow`, { totalMs: 150 });
     expect(error).toEqual({ name: 'RequestTimedOut', message: `${server.origin}/slow did not answer within 0.15 s` });
   });
 
-  test('runs into the time to connect if it never finishes the handshake', async () => {
+  test('hits the connect timeout if the handshake never finishes', async () => {
     await using server = await serveTcp(() => undefined);
     expect(await failure(`https://127.0.0.1:${server.port}/`, { connectMs: 150 })).toMatchObject({
       name: 'RequestTimedOut',
@@ -192,7 +192,7 @@ describe('a host that does not answer as it should', () => {
     });
   });
 
-  test('is left at once when the caller gives up, with the reason of the caller', async () => {
+  test('an abort ends the call at once, with the caller’s reason', async () => {
     await using server = await serve(() => undefined);
     const abort = new AbortController();
     const call = createGuardedHttp(createOriginAllowlist([server.origin]))(server.origin, { signal: abort.signal });
@@ -221,7 +221,7 @@ withOpenssl(`TLS${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => {
     return pems;
   }
 
-  test('a certificate that nobody vouches for, or of another name, is refused; a known one is not', async () => {
+  test('an untrusted certificate, or one for another name, is refused; a trusted one is accepted', async () => {
     const pems = certificate();
     await using server = await serveTls(pems, (_, response) => response.end('safe'));
     const named = `https://localhost:${server.port}/`;

@@ -34,7 +34,7 @@ const list = (body: Request | Request[]): Request[] => [body].flat();
 const outcomesOf = (batch: RpcBatch) => (batch.kind === 'answers' ? batch.outcomes : batch.why);
 
 describe('calls over JSON-RPC', () => {
-  test('are one request; one alone is sent bare', async () => {
+  test('several calls are sent as one batch, and a single call without an array', async () => {
     expect(outcomesOf(await asked(2, (body) => (Array.isArray(body) ? body.map(echo) : 'bare')))).toEqual([
       { result: 'm0' },
       { result: 'm1' },
@@ -54,7 +54,7 @@ describe('calls over JSON-RPC', () => {
     expect(outcomesOf(batch)).toEqual([{ result: 'm0' }, { result: 'm1' }]);
   });
 
-  test('have errors of their own among results, without what could not be printed', async () => {
+  test('a batch can mix errors and results, and unprintable characters are removed', async () => {
     const error = { code: -32003, message: `too\nlarge\u001b[31m ${'x'.repeat(500)}` };
     const batch = await asked(2, (body) => list(body).map((one, at) => (at === 0 ? echo(one) : { id: one.id, error })));
     const [, second] = batch.kind === 'answers' ? batch.outcomes : [];
@@ -76,11 +76,11 @@ describe('calls over JSON-RPC', () => {
     ['one error object in an array', () => [{ id: null, error: { code: -32600, message: 'batch too large' } }], 200],
     ['one bare error object', () => ({ id: null, error: { code: -32005, message: 'too many' } }), 200],
     ['more bytes than are read', () => 'x'.repeat(200_000), 200],
-  ])('are too much at once for who answers %s', async (_, reply, status) => {
+  ])('a batch counts as too large if the server answers %s', async (_, reply, status) => {
     expect(await asked(2, reply, { status })).toMatchObject({ kind: 'too much', why: expect.any(String) });
   });
 
-  test('that are one are never too much: its error is its own', async () => {
+  test('a single call is never too large, and keeps its own error', async () => {
     const batch = await asked(1, () => ({ id: null, error: { code: -32600, message: 'no' } }));
     expect(outcomesOf(batch)).toEqual([{ error: { code: -32600, message: 'no' } }]);
     await expect(asked(1, () => 'x'.repeat(200_000))).rejects.toMatchObject({ name: 'BodyTooLarge' });
@@ -101,7 +101,7 @@ describe('calls over JSON-RPC', () => {
     expect(dumpError(error)).not.toContain('secret-path');
   });
 
-  test('of who gives errors a status of their own are read all the same', async () => {
+  test('errors are parsed even if the server sends them with an HTTP error status', async () => {
     const error = { code: -28, message: 'starting' };
     const behavior = { status: 500, errorsHaveStatus: true };
     expect(outcomesOf(await asked(1, () => ({ result: null, error, id: 0 }), behavior))).toEqual([{ error }]);
@@ -112,7 +112,7 @@ describe('calls over JSON-RPC', () => {
     await expect(asked(1, () => ({ error }), { status: 500 })).rejects.toMatchObject({ name: 'RpcUnavailable' });
   });
 
-  test('have other ids each time, so that an old answer answers nothing', async () => {
+  test('ids change with each request, so that a stale response matches nothing', async () => {
     const seen: number[] = [];
     await using server = await serve(async (request, response) => {
       const body = JSON.parse(await readRequestBody(request)) as Request;

@@ -86,7 +86,7 @@ describe('client credentials', () => {
     expect(server.asked[0]?.has('client_secret')).toBe(false);
   });
 
-  test('that are no private key are refused before anybody is asked, and not repeated', async () => {
+  test('an invalid private key is refused before any request, and is not printed', async () => {
     await using server = await tokenServer(token('one'));
     const error = await captureRejection(
       createTokenProvider({ ...server.auth, method: 'private_key_jwt' }, API, server.http, () => new Date())(),
@@ -150,7 +150,7 @@ describe('unsafe auth', () => {
   const never = () => Promise.reject(new Error('called'));
   const at = new Date('2026-11-21T10:00:00.900Z');
 
-  test('makes the token of the compose deployment: HS256 with the word unsafe', async () => {
+  test('creates the compose deployment’s token: HS256 with the secret "unsafe"', async () => {
     const made = await createTokenProvider({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
     const [header = '', claims = '', signature] = made.split('.');
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());

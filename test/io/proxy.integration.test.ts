@@ -37,7 +37,7 @@ describe('the environment', () => {
     expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
   });
 
-  test('a Node that cannot go by a proxy is named', () => {
+  test('a Node version without proxy support is reported', () => {
     const url = new URL('https://example.com');
     expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.15.0')?.describeRoute(url)).toContain(
       'Node 22.15.0 does not support proxies',
@@ -51,7 +51,7 @@ describe('the environment', () => {
 describe('behind a proxy', () => {
   afterEach(() => configureProxyFromEnv({}));
 
-  test('nodes and services are called by it, with its login, and what NO_PROXY names is not', async () => {
+  test('calls go through the proxy with its login, except for hosts in NO_PROXY', async () => {
     await using proxy = await startForwardProxy();
     await using service = await serve((_, answer) => answer.end('here'));
     const env = { HTTP_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}`, NO_PROXY: '127.0.0.8' };
@@ -64,7 +64,7 @@ describe('behind a proxy', () => {
     expect(proxy.asked).toEqual([`GET ${outside}/x Basic ${Buffer.from(LOGIN).toString('base64')}`]);
   });
 
-  test('the guard holds: what the config does not name is called by no proxy either', async () => {
+  test('hosts that the config does not allow are not called through a proxy either', async () => {
     await using proxy = await startForwardProxy();
     const proxied = `http://127.0.0.1:${proxy.port}`;
     const http = createGuardedHttp(
@@ -77,7 +77,7 @@ describe('behind a proxy', () => {
     expect(proxy.asked).toEqual([]);
   });
 
-  test('one that refuses, or is not there, is named without its login', async () => {
+  test('a refusing or missing proxy is reported without its login', async () => {
     const proxy = await startForwardProxy();
     proxy.refuse = 403;
     const env = { HTTPS_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}` };
@@ -97,7 +97,7 @@ describe('behind a proxy', () => {
     await expect(call()).rejects.toMatchObject({ name: 'HostUnreachable', message: expect.stringContaining(name) });
   });
 
-  test('the SDK’s clients go by it, and say so where it fails', async () => {
+  test('the AWS SDK’s clients use the proxy, and say so on failure', async () => {
     await using proxy = await startForwardProxy();
     await using s3 = await serve((_, answer) => answer.end('<ListAllMyBucketsResult/>'));
     const connection = { region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } };

@@ -4,7 +4,7 @@ import { extractUrlSecrets, redactSecrets } from '../../src/io/redact.ts';
 const KEY = 'a1B2c3D4e5F6a7b8';
 const secrets = extractUrlSecrets(`https://node.example.com/v3/${KEY}?token=tok%2Fen-of-ours&n=1`);
 
-describe('what a node says of itself', () => {
+describe('a node’s error message', () => {
   test.each([
     ['the key', `invalid project id ${KEY}`],
     ['the key in capitals', `INVALID PROJECT ID ${KEY.toUpperCase()}`],
@@ -23,7 +23,7 @@ describe('what a node says of itself', () => {
     }
   });
 
-  test('is repeated whole where nothing secret is in it', () => {
+  test('is passed on unchanged if it has no secret', () => {
     const text = 'the method debug_getRawBlock does not exist/is not available on v3 (n = 1)';
     expect(redactSecrets(text, secrets)).toBe(text);
     expect(redactSecrets(text, ['', 'a'])).toBe(text);

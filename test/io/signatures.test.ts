@@ -10,11 +10,11 @@ describe('verifySignature', () => {
   const { privateKey, publicKey } = pair();
   const signature = sign('sha256', bytes, privateKey);
 
-  test('holds for the signed bytes and the key that signed them', () => {
+  test('accepts the signed bytes with the signing key', () => {
     expect(verifySignature(pemOf(publicKey), bytes, signature)).toBe(true);
   });
 
-  test('does not hold for other bytes, another key, or what is no signature', () => {
+  test('rejects other bytes, another key, and a malformed signature', () => {
     expect(verifySignature(pemOf(publicKey), Buffer.from('a Manifest'), signature)).toBe(false);
     expect(verifySignature(pemOf(pair().publicKey), bytes, signature)).toBe(false);
     for (const wrong of [Buffer.alloc(0), Buffer.alloc(72), signature.subarray(1), Buffer.from('garbage')]) {
@@ -22,7 +22,7 @@ describe('verifySignature', () => {
     }
   });
 
-  test('does not hold after any single flipped bit of the signature', () => {
+  test('rejects a signature with any single bit flipped', () => {
     for (let bit = 0; bit < signature.length * 8; bit++) {
       const flipped = Buffer.from(signature);
       flipped[bit >> 3]! ^= 1 << (bit & 7);

@@ -11,14 +11,14 @@ const sleeps = (seconds: string) => async () =>
   (await listProcesses()).some(({ line }) => line.startsWith(`sleep ${seconds} `)) ? true : undefined;
 const gone = (seconds: string) => async () => ((await sleeps(seconds)()) === undefined ? true : undefined);
 
-test('a program’s status and its complaints are passed on', async () => {
+test('a program’s exit status and stderr are passed on', async () => {
   const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], {
     PATH: '/usr/bin:/bin',
   });
   expect(await ended).toEqual({ status: 7, signal: null, stderr: 'complaint' });
 });
 
-test('a program is asked to end, and has the time to put its data in order', async () => {
+test('a program is asked to stop, and gets time to save its data', async () => {
   const seconds = `4712.${process.pid}`;
   const orderly = `trap 'kill $!; sleep 0.3; echo in order >&2; exit 3' TERM; sleep ${seconds} & wait`;
   const program = startSupervisedProgram(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });
@@ -39,7 +39,7 @@ test('a program ends with us, even if we are killed', async () => {
   await pollUntilDefined(gone(seconds), 'its end');
 });
 
-test('free ports are all different, and given to nobody who asks for any port', async () => {
+test('free ports are distinct, and outside the ephemeral range', async () => {
   const ports = new Set(await reserveFreePorts(50));
   expect(ports.size).toBe(50);
   const given = new Set<number>();

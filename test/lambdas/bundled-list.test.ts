@@ -6,7 +6,7 @@ import { readBundledListFile } from '../../lambdas/bundled-list.ts';
 import { DeliveryList } from '../../lambdas/deliver-member/contract.ts';
 import { ApiList } from '../../lambdas/member-api/contract.ts';
 
-describe('the list beside a Lambda’s code', () => {
+describe('the member list bundled with a Lambda', () => {
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-list-'));
@@ -14,7 +14,7 @@ describe('the list beside a Lambda’s code', () => {
   afterEach(() => rmSync(folder, { recursive: true }));
   const write = (text: string) => writeFileSync(join(folder, 'list.json'), text);
 
-  test('is who the members are, by their accounts', () => {
+  test('identifies members by their accounts', () => {
     const list = { members: { 'bank-a': '333333333333' }, chains: { consortium: { enabled: true, timesADay: 4 } } };
     write(JSON.stringify(list));
     expect(readBundledListFile(folder, ApiList)).toEqual(list);
@@ -32,7 +32,7 @@ describe('the list beside a Lambda’s code', () => {
     ['has an account that is a number', '{"members":{"bank-a":333333333333},"off":[]}'],
     ['has an id that no member can have', '{"members":{"Bank A":"333333333333"},"off":[]}'],
     ['has more than it may', '{"members":{},"off":[],"accounts":{"bank-a":"333333333333"}}'],
-  ])('that %s is refused by name, and nobody is served', (_, text) => {
+  ])('a list that %s is refused with a named error, and nobody is served', (_, text) => {
     if (text !== undefined) write(text);
     expect(() => readBundledListFile(folder, DeliveryList)).toThrow(
       expect.objectContaining({

@@ -120,7 +120,7 @@ const run = {
 };
 
 describe('a bundle', () => {
-  test('names what its environment lacks, at the cold start', async () => {
+  test('reports missing environment variables at the cold start', async () => {
     const { SIGNING_KEY: _, VAULT_BUCKET: __, ...rest } = environment;
     expect(await inNode('seal-manifest', `try { await bundle() } ${catchClause}`, rest)).toEqual([
       'EnvironmentIncomplete',
@@ -142,7 +142,7 @@ describe('a bundle', () => {
     }
   });
 
-  test('keeps the names of classes, by which retries go, though it is minified', async () => {
+  test('keeps class names despite minification, since retries match on them', async () => {
     const code = `const { handler } = await bundle(); try { await handler({ run: 1 }) } ${catchClause}`;
     expect(await inNode('plan-waves', code)).toEqual([
       'ContractBroken',
@@ -175,7 +175,7 @@ describe('a bundle', () => {
   });
 });
 
-test('the bundles run the backup: a database that no Lambda can dump ends it by name, and S3 holds the reason', async () => {
+test('the bundles run a backup: an undumpable database fails it with a named error, recorded in S3', async () => {
   const s3 = await startFaultyS3();
   const [identities, database] = ['identities', 'postgres'].map((kind) => ({ elsewhere: { kind, at: 'somewhere' } }));
   const components = { identities, 'validator-app': database, participant: database };

@@ -54,7 +54,7 @@ export const testModelAgainstRecordings = (recordings: readonly string[]): void 
       return new DatabaseSync(file);
     };
 
-    test.each(recordings)('%s: sends what a real one sent, byte for byte, and has the same database', async (name) => {
+    test.each(recordings)('%s: sends the same bytes as a real lightningd, and has the same database', async (name) => {
       const sent: string[] = [];
       const file = join(folder, `${name}-model.sqlite3`);
       if (name === 'b') writeFileSync(file, readRecordedDatabase('a'));

@@ -14,8 +14,8 @@ interface Recording {
   readonly getinfo_after?: Readonly<Record<string, boolean>>;
 }
 
-describeWithRecordings('pause and resume of the stand-in', () => {
-  test('do what those of a real node were recorded to do, and refuse what it refuses', () => {
+describeWithRecordings('pause and resume of the fake node', () => {
+  test('behave and fail like the recordings of a real node', () => {
     const all = JSON.parse(
       readFileSync(getRecordingPath('multichain/rpc/06-wallet-pause.json'), 'utf8'),
     ) as Recording[];
@@ -41,7 +41,7 @@ describeWithRecordings('pause and resume of the stand-in', () => {
   });
 });
 
-test('two nodes with one key both send what there is once, and neither hears that only one of them has', async () => {
+test('two nodes with one key both spend the same funds, and neither learns that only one succeeded', async () => {
   const network = makeNetwork(1);
   const [{ address } = { address: '' }] = network.keys;
   const peers = makePeers(network.chain);

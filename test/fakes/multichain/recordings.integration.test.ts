@@ -113,7 +113,7 @@ function describeFirstDifference(one: string, other: string): string {
 const LEFT_OUT =
   /^(?:proto\.too_many_params|.*\.noparams|getmultibalances$|validateaddress\.privkey|listpermissions\.a|.*peer_of_source|importwallet\.|.*redeemscript|.*after_hex|.*liststreamitems|.*getpeerinfo)/;
 
-describeWithRecordings('the stand-in answers what a real MultiChain node was recorded to answer', () => {
+describeWithRecordings('the fake answers like the recordings of a real MultiChain node', () => {
   const start = async (options: Partial<NodeOptions> & { chain: Chain }, like: Recording) =>
     await startNode({ password: extractPassword(like), ...options });
 

@@ -35,7 +35,7 @@ const create = (id: string, source = 'ledger') =>
 const describeSnapshot = async (client: RDSClient, id: string) =>
   (await client.send(new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id }))).DBSnapshots?.[0];
 
-test('a snapshot is on its way, then available, with the tags it was made with; over HTTP and without', async () => {
+test('a snapshot goes from creating to available and keeps its tags, with and without HTTP', async () => {
   const { rds, pass } = state();
   await using server = await rds.serve();
   for (const [client, id] of [
@@ -63,7 +63,7 @@ test('a snapshot is on its way, then available, with the tags it was made with; 
   }
 });
 
-test('what the service refuses is refused, by the names that the SDK gives', async () => {
+test('refuses what the real service refuses, with the SDK’s error names', async () => {
   const { rds } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addInstance('busy', {}, holdStatusThen(60, 'modifying', holdStatus('available')));
@@ -91,7 +91,7 @@ test('what the service refuses is refused, by the names that the SDK gives', asy
   );
 });
 
-test('a call can be refused or lose its answer; a lost answer has its effect, and the client asks again', async () => {
+test('a call can be refused or lose its response; it then still takes effect, and the client retries', async () => {
   const { rds } = state();
   rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && rds.log.length === 1 ? 'answer lost' : undefined));
   await expect(rds.client().send(create('one'))).rejects.toThrow('already exists');
@@ -119,7 +119,7 @@ test('copies count for the quota, and what is deleted is gone', async () => {
   await expect(describeSnapshot(client, 'one')).rejects.toThrow('not found');
 });
 
-test('restores stand beside what they were taken of, and a cluster gets its members', async () => {
+test('restores create new resources next to their source, and a cluster gets its instances', async () => {
   const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addCluster('aurora');
@@ -212,7 +212,7 @@ describe('between two accounts and Regions', () => {
     expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'available' });
   });
 
-  test('both keys must be open to the copier, and the copy’s in its Region', async () => {
+  test('the copier needs access to both keys, and the copy’s key must be in its Region', async () => {
     const { first, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();

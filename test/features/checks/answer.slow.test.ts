@@ -43,7 +43,7 @@ test('a deleted RDS snapshot leaves the backup before it, and then none', async 
   expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown' });
 });
 
-test('a backup of another source than the config’s is no answer', async () => {
+test('a backup of another database than the configured one does not count', async () => {
   await site.backUpRds();
   site.rds.addInstance('restored');
   await site.setNodes('{ name: bank, protocol: canton, components: { participant: { rds: restored } } }');
@@ -51,7 +51,7 @@ test('a backup of another source than the config’s is no answer', async () => 
   expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason });
 });
 
-test('a backup that is dated in the future is as old as the one before it', async () => {
+test('a backup dated in the future counts as old as the one before it', async () => {
   const { node } = await site.backUpUsers();
   site.shiftClock(100 * HOUR_MS);
   await site.backUpNodes(node);
@@ -77,7 +77,7 @@ test('`plan`, `doctor` and `status` go by a chain’s schedule in the vault', as
   expect(await ask()).toMatchObject({ exit: 0, maxLossSeconds: 1.5 * 86_400 });
 });
 
-test('a node that a running backup has stopped is not checked, and no alarm', async () => {
+test('a node that a running backup has stopped is not checked, and raises no alarm', async () => {
   await haltMultiChain(site, createLeaseHolderId());
   const { exit, notChecked } = await ask();
   expect(exit).toBe(0);
@@ -104,7 +104,7 @@ test('`status --vault` needs no config, and passes only a vault that it has veri
   expect((await site.cli('status', '--check', '--vault', 'unmounted')).exit).not.toBe(0);
 });
 
-test('a second vault in another account, which is closed to this one, is not checked and no alarm', async () => {
+test('an inaccessible second vault in another account is not checked, and raises no alarm', async () => {
   await site.backUpRds();
   const s3 = site.keep(await serve((_, response) => response.writeHead(403).end()));
   process.env['AWS_ENDPOINT_URL_S3'] = s3.origin;
@@ -180,7 +180,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('pruned') });
   });
 
-  test('from a machine without the logins, the vault’s answer stands, and the nodes are not checked', async () => {
+  test('without the nodes’ credentials, the result comes from the vault and the nodes are not checked', async () => {
     await backUpBoth();
     for (const name of ['PARTICIPANT_URL', 'SEQUENCER_URL']) delete site.env[name];
     const { exit, findings, notChecked } = await ask();

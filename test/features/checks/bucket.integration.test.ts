@@ -30,7 +30,7 @@ async function found(text: string) {
 }
 const listMessages = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
 
-test('a bucket of the account, with versions and locks, is well', async () => {
+test('passes a bucket in the account with versioning and Object Lock', async () => {
   expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
     `ok backups belongs to account ${OURS}`,
     'ok backups keeps versions of removed objects',
@@ -38,7 +38,7 @@ test('a bucket of the account, with versions and locks, is well', async () => {
   ]);
 });
 
-test('a vault in a folder has no bucket to look at', async () => {
+test('a vault in a folder has no bucket to check', async () => {
   expect(await listMessages(configOf('').replace(/s3: \{[^}]*\}/, 'folder: ./vault'))).toEqual([]);
 });
 
@@ -51,13 +51,13 @@ test('a bucket in another account than configured is reported, and never written
   expect(new Set(s3.log.map(({ operation }) => operation))).toEqual(new Set(['HeadBucket']));
 });
 
-test('where the config names no owner of the bucket, it is the account that the network is deployed to', async () => {
+test('the expected bucket owner defaults to the deployment’s account', async () => {
   expect(await listMessages(configOf('', deployed('222222222222')))).toEqual([
     'fail backups exists, but does not belong to account 222222222222',
   ]);
 });
 
-test('a bucket that may not be looked at at all is no bucket of somebody else', async () => {
+test('a bucket that cannot be inspected is not reported as someone else’s', async () => {
   s3.plan('HeadBucket', { status: 403, code: 'AccessDenied' }, 2);
   s3.plan('GetBucketVersioning', { status: 403, code: 'AccessDenied' });
   expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
@@ -65,7 +65,7 @@ test('a bucket that may not be looked at at all is no bucket of somebody else', 
   ]);
 });
 
-test.each(['Suspended', undefined] as const)('versions that are %s fail where it is deployed to', async (versions) => {
+test.each(['Suspended', undefined] as const)('versioning that is %s fails for a deployed network', async (versions) => {
   s3.memory.bucket.versions = versions;
   const findings = await found(configOf('', deployed(OURS)));
   expect(findings).toMatchObject([
@@ -77,12 +77,12 @@ test.each(['Suspended', undefined] as const)('versions that are %s fail where it
   expect(await listMessages(configOf(''))).toContain('warn backups keeps no versions: removed objects are lost');
 });
 
-test('a server that knows no versions has none', async () => {
+test('a server without versioning support is reported as unversioned', async () => {
   s3.plan('GetBucketVersioning', { status: 501, code: 'NotImplemented' }, 5);
   expect(await listMessages(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
 });
 
-test('a lack of Object Lock fails where the deployed steps lock what they write, and nowhere else', async () => {
+test('missing Object Lock fails only if the deployed steps lock objects', async () => {
   s3.memory.bucket.locks = false;
   const findings = await found(configOf('', deployed(OURS)));
   expect(findings.filter(({ level }) => level !== 'ok')).toMatchObject([

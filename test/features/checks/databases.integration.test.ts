@@ -20,13 +20,13 @@ const check = (ingested: string, end: string) =>
   ]);
 
 describe('the positions of a running node', () => {
-  test('are held against the law: one that has forked is no healthy node', () => {
+  test('a node whose positions show a fork is not healthy', () => {
     const [finding, ...others] = check('26', '1');
     expect(others).toEqual([]);
     expect(finding).toMatchObject({ level: 'fail', text: expect.stringContaining('25 ahead of participant') });
   });
 
-  test('that keep it are shown', () => {
+  test('consistent positions are shown', () => {
     expect(check('16', '99')).toMatchObject([{ level: 'ok', text: expect.stringContaining('16 ≤ participant 99') }]);
   });
 });

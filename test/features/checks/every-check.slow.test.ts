@@ -19,7 +19,7 @@ import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/d
 
 const IDS = ALL_CHECKS.map(({ id }) => id);
 
-test('every check has a fault here, and is in the manual', () => {
+test('every check has a fault test here, and is in the manual', () => {
   expect(Object.keys(FAULTS).sort()).toEqual(IDS.toSorted());
   const manual = readFileSync(new URL('../../../docs/checks.md', import.meta.url), 'utf8');
   expect(IDS.filter((id) => !manual.includes(`\`${id}\``))).toEqual([]);
@@ -105,7 +105,7 @@ async function expectInConsole(site: Site, row: Row): Promise<void> {
   expectReported(Assessment.parse((data as ViewData<'overview'>).assessment), row, WITHOUT_PROBES);
 }
 
-describeWithPostgres('a fault reaches every consumer, or is listed there as not checked', () => {
+describeWithPostgres('every command that reports checks shows the fault, or lists it as not checked', () => {
   let validator: DemoNetwork;
   beforeAll(async () => {
     validator = await startPostgresDemoNetwork({ megabytes: 0, updatesPerSecond: 2 });

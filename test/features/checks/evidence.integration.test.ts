@@ -22,8 +22,8 @@ async function useKey(site: Site, file: string): Promise<void> {
 const extract = (site: Site, ...args: string[]) => site.cli('restore', '--only', 'users', '--json', ...args);
 const listVault = (site: Site) => readdir(site.resolve('vault'), { recursive: true });
 
-describe('what a command has learned', () => {
-  test('is missing at first, which is a warning; a restore test confirms all three', async () => {
+describe('recorded results of commands', () => {
+  test('missing results are a warning, until a restore test confirms all three', async () => {
     await using site = await openSite();
     await useKey(site, 'key.txt');
     await site.backUpUsers();
@@ -35,7 +35,7 @@ describe('what a command has learned', () => {
     expect((await site.cli('status')).stdout).toMatch(/read .* ago · restore tested .* \(users\/1\) · key confirmed/);
   });
 
-  test('keeps a damaged backup from being chosen, until its file is put back', async () => {
+  test('a damaged backup is not chosen until its file is repaired', async () => {
     await using site = await openSite();
     await site.backUpNodes((await site.backUpUsers()).node);
     const putBack = await changeNewestFile(site);
@@ -48,7 +48,7 @@ describe('what a command has learned', () => {
     expect(await readStatus(site)).toMatchObject({ exit: 0, backup: 'users/2' });
   });
 
-  test('raises an alarm for other recipients until a key opens a new backup, and again for a wrong key', async () => {
+  test('changed recipients raise an alarm until a key decrypts a new backup, and so does a wrong key', async () => {
     await using site = await openSite();
     await useKey(site, 'old.txt');
     const { node } = await site.backUpUsers();
@@ -65,7 +65,7 @@ describe('what a command has learned', () => {
     expect(await readStatus(site)).toMatchObject(unconfirmed);
   });
 
-  test('is not written with --no-record, for a named vault, or without the signing key', async () => {
+  test('nothing is recorded with --no-record, for a named vault, or without the signing key', async () => {
     await using site = await openSite();
     await site.backUpUsers();
     const before = await listVault(site);
@@ -81,7 +81,7 @@ describe('what a command has learned', () => {
     expect((await listVault(site)).filter((name) => /^(?:evidence|drills)/.test(name))).toEqual([]);
   });
 
-  test('is unknown, not good, if its record is damaged', async () => {
+  test('a damaged record counts as unknown, not as good', async () => {
     await using site = await openSite();
     await site.backUpUsers();
     await changeNewestFile(site);

@@ -50,7 +50,7 @@ test('healthy databases are listed with engine and state', async () => {
   ]);
 });
 
-test('a replica, a wrong kind, a bad state and what is missing each fail, and the others are looked at all the same', async () => {
+test('a replica, a wrong kind, a bad state and a missing database each fail, and the rest are still checked', async () => {
   rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
   rds.state.clusters.delete('mediator-1');
   rds.addInstance('sequencer-1', {}, holdStatus('inaccessible-encryption-credentials'));
@@ -83,7 +83,7 @@ test('a Multi-AZ cluster fails where its snapshots are to be copied', async () =
   expect((await found(aws, false))[1]).toMatch(/^ok /);
 });
 
-test('they are looked for in the Region of the config', async () => {
+test('databases are looked up in the config’s Region', async () => {
   await found("aws: { account: '111122223333', region: eu-central-2 }\n");
   expect(asked.at(-1)).toBe('eu-central-2');
 });

@@ -35,7 +35,7 @@ async function found(natures: Readonly<Record<string, RdsReplicationInfo>>): Pro
 
 const instance = (multiAz: boolean, engine = 'postgres') => ({ engine, multiAz, replicas: [] });
 
-test('RDS replicates by its nature; another engine is not checked, and what is missing has a finding already', async () => {
+test('RDS is checked for replication, but other engines and missing databases are not', async () => {
   const natures = {
     'ledger-1': instance(false),
     'mediator-1': instance(false, 'aurora-postgresql'),

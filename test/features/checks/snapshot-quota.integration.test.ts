@@ -29,13 +29,13 @@ test('the account’s quota is enough for the default retention', async () => {
   ]);
 });
 
-test('a retention that needs more is a warning with the day and the change', async () => {
+test('a retention that exceeds the quota is a warning, with the day and a fix', async () => {
   const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
   expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
   expect(finding?.remedy).toContain('a quota of 151');
 });
 
-test('nothing is asked without a database in RDS', async () => {
+test('no quota is queried without a database in RDS', async () => {
   const never = () => Promise.reject(new Error('RDS was asked'));
   const context = { config: config('{ postgres: { url: postgres://db/p } }') } as unknown as CheckContext;
   expect(await createSnapshotQuotaCheck(never).run(context)).toEqual([]);

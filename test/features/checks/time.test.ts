@@ -55,7 +55,7 @@ async function assess(hours: number, { hasConfig = true } = {}) {
 }
 
 describe('a source', () => {
-  test('that has had no event for a day, or none on an earlier synchronizer, is merely quiet', async () => {
+  test('a source with no event for a day, or none on an earlier synchronizer, is only idle', async () => {
     await backUp(0, { eventHours: [-25, -45 * 24] });
     expect(await assess(1)).toMatchObject({ restorable: 'yes', lossSeconds: 3600, findings: [] });
   });
@@ -63,7 +63,7 @@ describe('a source', () => {
   test.each([
     [3, 'yes'],
     [45, 'no'],
-  ])('that has stood still for %i days is named, and its backups age from then', async (days, restorable) => {
+  ])('a source stalled for %i days is reported, and its backups age from then', async (days, restorable) => {
     await backUp(0, { eventHours: [-days * 24] });
     const answer = await assess(0);
     expect(answer).toMatchObject({ restorable, alarms: ['RPO_EXCEEDED'] });
@@ -139,7 +139,7 @@ describe('the scheduler', () => {
     expect(await assess(5)).toMatchObject({ alarms: [], nextRunAt: atHour(8).toISOString() });
   });
 
-  test('is not missed between two runs of `serve --once`, and a damaged heartbeat counts as none', async () => {
+  test('is not reported missing between two runs of `serve --once`, and a damaged heartbeat counts as none', async () => {
     await backUp(0);
     await serveOnce(await folder.load([SET_NODE]));
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });

@@ -104,13 +104,13 @@ describe('a chain file', () => {
   });
 });
 
-describe('what was read', () => {
+describe('verification results', () => {
   const record = ({ vault, keys, clock }: Awaited<ReturnType<typeof openCopy>>, results: readonly Result[]) =>
     loadPinnedAndEndorsedKeys(vault, [keys.publicKey]).then((trust) =>
       recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, results),
     );
 
-  test('comes from the vault’s records, and goes stale', async () => {
+  test('come from the vault’s records, and go stale', async () => {
     const opened = await openCopy();
     const { read, wait } = opened;
     await record(opened, [
@@ -127,7 +127,7 @@ describe('what was read', () => {
     expect(await readStates()).toEqual(['bad', 'stale', 'never']);
   });
 
-  test('is not remembered by a console that cannot record it, and the result says so', async () => {
+  test('are not kept by a console that cannot record them, and the result says so', async () => {
     const { service, read } = await openCopy(true);
     service.startAction({ kind: 'verify', backup: 'validator-1/30' });
     await service.waitUntilIdle();
@@ -136,8 +136,8 @@ describe('what was read', () => {
   });
 });
 
-describe('a vault that is not in order', () => {
-  test('is empty', async () => {
+describe('a vault with problems', () => {
+  test('an empty vault is shown as empty', async () => {
     const { service } = await openToyConsole({ ...original, vault: new CountingVault() }, NOW);
     expect(await service.readState()).toMatchObject({ fault: { kind: 'empty' }, nodes: [] });
   });
@@ -173,13 +173,13 @@ describe('a vault that is not in order', () => {
     await expect(read('overview')).rejects.toThrow(VaultUnavailable);
   });
 
-  test('does not pass an unreadable restore test off as none', async () => {
+  test('an unreadable restore test is not shown as absent', async () => {
     const { read, vault } = await openCopy();
     vault.overwrite('drills/validator-1/00000001.json', Buffer.from('{'));
     expect((await read('recovery', NODE)).unreadable).toHaveLength(1);
   });
 
-  test('has backups that are listed as what they are', async () => {
+  test('each backup is listed with its real state', async () => {
     const { read, vault } = await openCopy();
     const edit = (seq: number, from: string, to: string) =>
       vault.overwrite(

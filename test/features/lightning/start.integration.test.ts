@@ -112,7 +112,7 @@ afterEach(async () => {
 });
 
 describe('the check before a start replaces', () => {
-  test('a database whose last commit was undone, and keeps only the file of the last crash', async () => {
+  test('a database whose last commit was undone, and keeps only the last crash’s file', async () => {
     for (const version of [STORED - 1, STORED]) {
       writeDatabase(version);
       chmodSync(file, 0o640);
@@ -129,7 +129,7 @@ describe('the check before a start replaces', () => {
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: undefined });
   });
 
-  test('an older database behind a link, keeps it for good, and warns', async () => {
+  test('an older database behind a link, keeps it permanently, and warns', async () => {
     const target = join(home, 'wallet');
     writeDatabase(2, target);
     symlinkSync(target, file);
@@ -259,7 +259,7 @@ describe('the check before a start refuses, and changes no file,', () => {
   });
 });
 
-test('a recorded spool that is missing is an alarm and blocks the start, until a snapshot gives it up', async () => {
+test('a missing spool raises an alarm and blocks the start, until a snapshot abandons it', async () => {
   writeDatabase(STORED);
   const node = await connect();
   await node.allowSpool('lost');

@@ -37,16 +37,13 @@ test.each(['share', 'share/inner', '.'])(
   },
 );
 
-test.each([true, false])(
-  'a member is delivered to as long as it is enabled in the configuration: %s',
-  async (enabled) => {
-    const registry = await registered({ members: [{ id: 'bank-a', folder: './a', enabled }] });
-    const { members } = await readMembers(registry.vault);
-    expect(await listMembersServedByThisMachine(registry, members)).toHaveLength(enabled ? 1 : 0);
-  },
-);
+test.each([true, false])('a member receives deliveries while it is enabled in the config: %s', async (enabled) => {
+  const registry = await registered({ members: [{ id: 'bank-a', folder: './a', enabled }] });
+  const { members } = await readMembers(registry.vault);
+  expect(await listMembersServedByThisMachine(registry, members)).toHaveLength(enabled ? 1 : 0);
+});
 
-test('`deliver` takes a member up again whose disk is back, and no other', async () => {
+test('`deliver` resumes only the member whose disk is back', async () => {
   const registry = await registered();
   const fault = { name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' };
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });

@@ -86,7 +86,7 @@ describe('a plan for RDS', () => {
     expect((await readRestoreLog(await ctx.openVault(), 'bank')).map(({ act }) => act)).toContain('restored');
   });
 
-  test('is not applied with options that seem to choose something else', async () => {
+  test('is refused with options that conflict with it', async () => {
     await using network = await planBank();
     const command = ['restore', 'apply', planFile, '--fenced'];
     for (const option of ['--only', '--set', '--node', '--to']) {

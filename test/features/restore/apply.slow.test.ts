@@ -53,7 +53,7 @@ describeWithPostgres('restore apply', () => {
   };
   const steps = (into: RestoreStep[]) => (step: RestoreStep) => void into.push(step);
 
-  test('restores beside, checks, and then changes the names; the old ones stay', async () => {
+  test('restores into temporary databases, checks them, and swaps the names; the old ones stay', async () => {
     const { plan, options } = await fixture.target('plain');
     const seen: RestoreStep[] = [];
     expect(await restoreAndSwapDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
@@ -144,7 +144,7 @@ describeWithPostgres('restore apply', () => {
   };
   const again = (plan: RestorePlan): RestorePlan => ({ ...plan, id: `${plan.id} again` });
 
-  test('a new plan restores anew what an earlier one restored, and each can be taken back', async () => {
+  test('a new plan restores again after an earlier one, and each can be undone', async () => {
     const { plan, options } = await fixture.target('twice');
     await sql('postgres', `COMMENT ON DATABASE twice_app IS 'ours since 2020'`);
     await restoreAndSwapDatabases(plan, options);
@@ -166,7 +166,7 @@ describeWithPostgres('restore apply', () => {
     expect([await rowsIn('twice_app'), await commentOf('twice_app')]).toEqual([0, 'ours since 2020']);
   });
 
-  test('a pair is restored of which one was restored alone before, and has gone on', async () => {
+  test('two databases are restored after one of them was restored alone and used', async () => {
     const { plan, options } = await fixture.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
     await restoreAndSwapDatabases({ ...again(plan), components: alone }, options);
@@ -175,7 +175,7 @@ describeWithPostgres('restore apply', () => {
     expect(await rowsIn('half_participant')).toBeGreaterThan(0);
   });
 
-  test('what a plan has left half done is made anew by the next one', async () => {
+  test('the next plan redoes what an earlier one left half done', async () => {
     const { plan, options } = await fixture.target('parts');
     const end = new AbortController();
     // The app's is restored by then, and neither is in place.
@@ -202,7 +202,7 @@ describeWithPostgres('restore apply', () => {
     return { ...options, source: (component) => ({ url: Object.assign(url(component), { username: role }).href }) };
   };
 
-  test('restores its databases side by side, unless there is only one job', async () => {
+  test('restores its databases in parallel, unless there is only one job', async () => {
     for (const [jobs, isSideBySide] of [
       [1, false],
       [2, true],
@@ -320,7 +320,7 @@ describeWithPostgres('restore apply', () => {
     await landlord.end();
   });
 
-  test('a server that does not let the user into the new databases is found out before anything is restored', async () => {
+  test('a server that denies the user access to new databases is detected before the restore', async () => {
     const { plan, options } = await fixture.target('listed');
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     const file = join(fixture.network.server.socketDir, 'data/pg_hba.conf');
@@ -352,7 +352,7 @@ describeWithPostgres('restore apply', () => {
     expect(await previewDatabaseRestores(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
   });
 
-  test('a plan that has lain about for too long is refused, unless it says that this was accepted', async () => {
+  test('an expired plan is refused, unless it records that this was accepted', async () => {
     const { plan, options } = await fixture.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
     await expect(restoreAndSwapDatabases(plan, late)).rejects.toMatchObject({
@@ -366,7 +366,7 @@ describeWithPostgres('restore apply', () => {
     expect(await restoreAndSwapDatabases({ ...plan, accepted }, late)).toHaveLength(2);
   });
 
-  test('run again finds everything done, even with the node running on it', async () => {
+  test('a repeated apply finds everything done, even while the node is running', async () => {
     const { plan, options } = await fixture.target('again');
     const first = await restoreAndSwapDatabases(plan, options);
     const client = await connectPostgres(fixture.network.server.url('again_participant'));
@@ -378,7 +378,7 @@ describeWithPostgres('restore apply', () => {
     await client.end();
   });
 
-  test('makes the databases where there are none', async () => {
+  test('creates the databases if they do not exist', async () => {
     const { plan, options } = await fixture.target('fresh');
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
@@ -392,7 +392,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('fresh')).toEqual(['fresh_app_validator-1-1', 'fresh_participant_validator-1-1']);
   });
 
-  test('goes back: old names return, and what was in place is kept', async () => {
+  test('undo brings back the old databases, and keeps the restored ones', async () => {
     const { plan, options } = await fixture.target('back');
     await restoreAndSwapDatabases(plan, options);
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
@@ -567,7 +567,7 @@ describeWithPostgres('restore apply', () => {
     expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
   });
 
-  test('a program that wrote meanwhile is found out, also if it has left, and then nothing is put in place', async () => {
+  test('a program that wrote during the restore is detected even after it left, and nothing is replaced', async () => {
     const { plan, options } = await fixture.target('crept');
     await sql('crept_app', 'CREATE TABLE orders (id int)');
     let writing: Promise<void> | undefined;

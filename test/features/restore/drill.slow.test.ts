@@ -129,7 +129,7 @@ describeWithPostgres('a restore test', () => {
     expect([outcome, steps.at(-1)?.text.split(':')[0]]).toEqual(['unknown', name]);
   });
 
-  test('given up half way leaves no server', async () => {
+  test('an aborted restore test leaves no server running', async () => {
     const abort = new AbortController();
     const onProgress = () => abort.abort(new Error('enough'));
     await expect(drillSet('validator-1', 1, { ...options(), signal: abort.signal, onProgress })).rejects.toThrow(

@@ -21,7 +21,7 @@ const wanted = (
     receipt: { versions: {}, notes: sizes.noted === undefined ? {} : { bytes: String(sizes.noted) } },
   }) as unknown as PendingRestore;
 
-describe('the room on a server’s disk', () => {
+describe('free space on a server', () => {
   const both = (room: number) => [
     wanted('app', room, { dump: 60e6, noted: 70e6 }),
     wanted('participant', room, { dump: 40e6, noted: 50e6 }),
@@ -31,14 +31,14 @@ describe('the room on a server’s disk', () => {
     return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
   };
 
-  test('is enough for what the databases took together', async () => {
+  test('is enough if it covers the databases’ total size', async () => {
     expect(await found(both(120e6))).toEqual([
       [[], []],
       [[], []],
     ]);
   });
 
-  test('is in doubt with less, and reported once for the server', async () => {
+  test('is uncertain with less, and reported once per server', async () => {
     const why = "the server's disk has 119 MB free, and app and participant need up to 120 MB";
     expect(await found(both(119e6))).toEqual([
       [[], [why]],
@@ -46,7 +46,7 @@ describe('the room on a server’s disk', () => {
     ]);
   });
 
-  test('is missing if not even the data can fit', async () => {
+  test('is insufficient if not even the data fits', async () => {
     const why = "the server's disk has 49.0 MB free, and app and participant need at least 50.0 MB";
     expect(await found(both(49e6))).toEqual([
       [[why], []],
@@ -60,7 +60,7 @@ describe('the room on a server’s disk', () => {
   });
 });
 
-test('a server that is older than the captured one is in doubt', () => {
+test('a server older than the backed-up one is a warning', () => {
   expect(listWarningsIfServerOlder('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
   for (const captured of ['15.18', '14.2', undefined])
     expect(listWarningsIfServerOlder(captured, { version: 15 })).toEqual([]);

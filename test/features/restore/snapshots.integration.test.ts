@@ -156,7 +156,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(1);
   });
 
-  test('goes on after an interruption with what it finds of its own', async () => {
+  test('continues after an interruption with its own existing instances', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
     await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
     await restoreSnapshots(plan, options);
@@ -168,7 +168,7 @@ describe('a restore of snapshots', () => {
     expect(await restoreSnapshots(plan, options)).toMatchObject({ positionsUnknown: ['ledger'] });
   });
 
-  test('finds a fork by asking what was restored', async () => {
+  test('detects a fork by querying the restored databases', async () => {
     heights['app'] = 8;
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
       name: 'RestoredDiffers',
@@ -195,14 +195,14 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual([]);
   });
 
-  test('is not begun while somebody may still write', async () => {
+  test('does not start while a client can still write', async () => {
     const { fencedBy: _, ...open } = options;
     await expect(restoreSnapshots(plan, open)).rejects.toMatchObject({ name: 'FenceMissing' });
     expect(rds.calls).toEqual([]);
   });
 
   test.each(['failed', 'inaccessible-encryption-credentials', 'a status of next year'])(
-    'fails by name when a copy is %s',
+    'fails with a named error when a copy is %s',
     async (status) => {
       rds.status.of = () => status;
       await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
@@ -240,7 +240,7 @@ describe('a restore to points in time', () => {
     options = { ...options, copies: { ...rds.copies, snapshot: async () => undefined } };
   });
 
-  test('makes copies that are named after their times, and checks the laws', async () => {
+  test('creates instances named after their times, and checks the invariants', async () => {
     const { copies } = await restoreSnapshots(plan, options);
     expect(copies.map(({ identifier, old }) => [identifier, old])).toEqual([
       ['db-now-toy-1-20261101t010000z', 'db-now'],

@@ -116,7 +116,7 @@ describe('serving a chain', () => {
     expect((await runSchedulerOnce([once.node], once.ports, AbortSignal.any([]))).slots).toHaveLength(2);
   });
 
-  test('once leaves out a chain of which nothing is due', async () => {
+  test('--once skips a chain that is not due', async () => {
     const fixture = chainServer('2026-11-21T07:00Z', { enabled: false, timesADay: 4 });
     const once = async () => (await runSchedulerOnce([fixture.node], fixture.ports, AbortSignal.any([]))).slots;
     expect(await once()).toEqual([]);
@@ -126,7 +126,7 @@ describe('serving a chain', () => {
     expect(await once()).toMatchObject([{ node: 'consortium', slot: '2026-11-21T12:00:00Z' }]);
   });
 
-  test('whose settings cannot be read starts nothing', async () => {
+  test('a chain with unreadable settings starts no run', async () => {
     const fixture = chainServer('2026-11-21T01:00Z', { enabled: true, timesADay: 4 });
     fixture.vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));
     served(fixture);

@@ -57,7 +57,7 @@ async function program(name: string, code: string) {
 }
 
 describe('a notifying command', () => {
-  test('is given the notice on stdin and in its environment, and nothing else of ours', async () => {
+  test('gets the notification on stdin and in its environment, and none of our other variables', async () => {
     const code = `import { readFileSync, writeFileSync } from 'node:fs';
       const { SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT } = process.env;
       writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT }));`;
@@ -77,7 +77,7 @@ describe('a notifying command', () => {
     await (await program('deaf', 'process.exitCode = 0;')).send({ ...notice, what: 'x'.repeat(200_000) }, signal);
   });
 
-  test('is killed when everything ends, even if it has left a child behind', async () => {
+  test('is killed on shutdown, even if it has left a child process', async () => {
     const code = `import { spawn } from 'node:child_process';
       spawn(process.execPath, ['-e', 'setTimeout(() => {}, 3000)'], { stdio: 'inherit' });`;
     const controller = new AbortController();
@@ -120,7 +120,7 @@ describe('a webhook', () => {
     );
   });
 
-  test('is called again when it may heal, three times in all, and not when it will not', async () => {
+  test('temporary failures are tried three times, and permanent ones once', async () => {
     const heals = await receiver(503, 200);
     await using _ = heals.server;
     await createWebhookChannel(heals.options).send(notice, signal);
@@ -142,7 +142,7 @@ describe('a webhook', () => {
     expect(gone.calls).toHaveLength(1);
   });
 
-  test('is never followed elsewhere', async () => {
+  test('redirects are never followed', async () => {
     const { options, server, calls } = await receiver(302);
     await using _ = server;
     await expect(pingDeadMansSwitch(options, signal)).rejects.toThrow('it answered 302, a redirect');
@@ -155,7 +155,7 @@ function endFailure(alarms: AlarmBoard, node: string): Promise<void> {
   return alarms.sync([], () => false, signal);
 }
 
-describe('the board of alarms', () => {
+describe('alarm notifications', () => {
   /** A channel that tells nobody while it is down, and never takes a notice of the node `refused`. */
   function board(queue?: ValueStore<readonly Notification[]>, known?: Parameters<typeof createAlarmBoard>[0]['known']) {
     const sent: string[] = [];
@@ -239,7 +239,7 @@ describe('the board of alarms', () => {
     expect(await readdir(join(dir, 'kept'))).toEqual([]);
   });
 
-  test('says so where nothing can be kept for the next start, and goes on', async () => {
+  test('warns and continues if state cannot be saved for the next start', async () => {
     await writeFile(join(dir, 'file'), '');
     const { alarms, sent, warnings, state, aMinuteLater } = board(
       createJsonStore<readonly Notification[]>(join(dir, 'file', 'queue.json')),
@@ -253,7 +253,7 @@ describe('the board of alarms', () => {
     expect(sent).toEqual(['a RUN_FAILED raised down']);
   });
 
-  test('goes on behind a notice that is refused for good, and says which it was', async () => {
+  test('skips a notification that is permanently refused, and says which', async () => {
     const { alarms, sent, warnings, aMinuteLater } = board();
     await alarms.raise('RUN_FAILED', 'refused', '1', { what: 'long' }, signal);
     expect(warnings[1]).toContain('sent again later: refused: RUN_FAILED raised: it answered 413');
@@ -265,7 +265,7 @@ describe('the board of alarms', () => {
     expect(warnings.filter((line) => line === refused)).toHaveLength(1);
   });
 
-  test('goes on behind a notice that alone always fails, and loses none while all fail', async () => {
+  test('skips a notification that alone keeps failing, and loses none while all fail', async () => {
     const { alarms, sent, state, warnings, time } = board();
     await alarms.raise('RUN_FAILED', 'poison', '1', { what: 'odd' }, signal);
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -320,7 +320,7 @@ describe('the board of alarms', () => {
   });
 });
 
-describe('the check for room', () => {
+describe('the free space check', () => {
   test('requires 20 percent more space than the last backup took, and none before the first', async () => {
     await assertSpaceForNextSet(dir, undefined, async () => 0);
     await assertSpaceForNextSet(dir, 100, async () => 120);

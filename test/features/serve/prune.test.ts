@@ -74,7 +74,7 @@ test('a vault of another network is left alone', async () => {
   expect(await listKeys()).toEqual(before);
 });
 
-test('the newest backup that was read stays, and one that is recorded as damaged takes no place', async () => {
+test('the newest backup that was read stays, and a damaged one does not count toward retention', async () => {
   const ctx = await loadWithThreeBackups();
   const results = [
     { kind: 'read', seq: 1, files: [] },
@@ -89,14 +89,14 @@ test('the newest backup that was read stays, and one that is recorded as damaged
   ]);
 });
 
-test('a backup whose bytes have changed is given up on request, unless the newer ones have changed too', async () => {
+test('a damaged backup is expired on request, unless the newer ones are damaged too', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], '');
   for (const slot of ['first', '2026-11-01T00:00:00Z']) await flipBytes(getDump(slot));
   const [pruned] = (await pruneBackups(ctx, { damaged: true })).nodes;
   expect(pruned).toMatchObject({ expired: ['toy-1/1'], kept: [{}, { reasons: ['no newer backup is whole'] }] });
 });
 
-test('a damaged backup that the second vault has whole is put back, and one that it lacks too is given up', async () => {
+test('a damaged backup is repaired from the second vault, or expired if that lacks it too', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], SECOND_VAULT);
   await serveOnce(ctx);
   for (const file of [getDump('first'), getDump('second'), getDump('second', 'second')]) await flipBytes(file);
@@ -107,7 +107,7 @@ test('a damaged backup that the second vault has whole is put back, and one that
   expect(await readFile(getDump('first'))).toEqual(await readFile(getDump('first', 'second')));
 });
 
-test('the second vault keeps by its own rule, and what it still has can be restored', async () => {
+test('the second vault has its own retention, and its remaining backups can be restored', async () => {
   await serveOnce(await loadWithThreeBackups([SET_NODE], SECOND_VAULT));
   const more = 'secondVault: { folder: ./second, retention: { keepLast: 2 } }\nretention: { keepLast: 1 }';
   const ctx = await folder.load([SET_NODE], { more });

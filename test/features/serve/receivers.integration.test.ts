@@ -92,7 +92,7 @@ describe('an alarm', () => {
     }
   });
 
-  test('reaches the others if one refuses and one hangs, and is given up for those', async () => {
+  test('an alarm reaches the other receivers if one refuses and one hangs', async () => {
     await using services = await startServices({ slack: 'refuses', teams: 'hangs' });
     const { alarms, warnings, clock } = await openBoard(services.env, 100);
     await alarms.raise('RUN_FAILED', 'shop', '', { what: 'down' }, signal);

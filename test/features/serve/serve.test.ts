@@ -97,7 +97,7 @@ describe('a round', () => {
     return { ...served, listStarts: () => served.runs().filter((line) => line.includes('sync')) };
   }
 
-  test('starts the sequencer when the runs of its members have ended, well or not', async () => {
+  test('backs up the sequencer after its members’ runs have ended, successfully or not', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T09:00Z');
@@ -120,7 +120,7 @@ describe('a round', () => {
 });
 
 describe('serving', () => {
-  test('backs up a change at once, and retries that with the usual delays', async () => {
+  test('backs up at once after a change, and retries with the usual delays', async () => {
     let change: Date | undefined;
     let attempts = 0;
     const { time, ports, runs } = server('2026-11-21T04:00Z', {
@@ -461,7 +461,7 @@ describe('serving once', () => {
     expect(aged()).toEqual(['11-21T19:10 RPO_EXCEEDED raised', '11-21T21:10 RPO_EXCEEDED cleared']);
   });
 
-  test('waits once for a dead man’s switch that does not answer, however many nodes there are', async () => {
+  test('waits only once for an unresponsive heartbeat URL, however many nodes there are', async () => {
     let pings = 0;
     const ping = async () => {
       pings += 1;
@@ -473,7 +473,7 @@ describe('serving once', () => {
     expect(pings).toBe(1);
   });
 
-  test('ends with a bug of one delivery though another is under way', async () => {
+  test('exits on a bug in one delivery, even while another is running', async () => {
     let calls = 0;
     const deliver = async (signal: AbortSignal) => {
       calls += 1;

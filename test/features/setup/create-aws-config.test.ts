@@ -35,7 +35,7 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
   },
 );
 
-test('an Ethereum client stands for its ledger', async () => {
+test('an Ethereum client’s name selects its ledger', async () => {
   expect(await init('geth')).toMatchObject({ protocol: 'ethereum' });
   expect(read('c.yaml')).toContain('client: geth');
 });

@@ -60,7 +60,7 @@ const loadRecovered = async () => (await loadTestContext({ cwd: at('new') })).co
 const listStored = async () =>
   (await readdir(at('disk/backups/acme/configs'))).filter((each) => each.endsWith('.json'));
 
-test('the fingerprint on the page and a disk with the vault give the newest config, and no new decryption key', async () => {
+test('the recovery page’s fingerprint and the vault give the newest config, and no new decryption key', async () => {
   await store();
   await store('bank', 'timeZone: Europe/Zurich');
   const fingerprint = /--public-key (\w+)/.exec(await readFile(at('old/ledgerhold-recovery.txt'), 'utf8'))?.[1] ?? '';
@@ -120,7 +120,7 @@ test('a vault without a config gives an example with its node and the user’s r
   expect(written).not.toHaveProperty('retention');
 });
 
-test('a page that names another vault is reported once', async () => {
+test('a recovery page that names another vault is reported once', async () => {
   await store();
   await store();
   expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);

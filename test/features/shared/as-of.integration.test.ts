@@ -58,7 +58,7 @@ afterAll(async () => {
 
 const locate = (text = address) => parseVaultLocation(text, '/');
 
-test('as of the theft, the vault has only the backups from before it, and they verify', async () => {
+test('viewed as of a key theft, the vault has only earlier backups, and they verify', async () => {
   const vault = await openVault(locate(), String);
   expect([await listManifestSeqs(whole, 'toy-1'), await listManifestSeqs(vault, 'toy-1')]).toEqual([
     [1, 2, 3],
@@ -73,7 +73,7 @@ test('as of the theft, the vault has only the backups from before it, and they v
   expect(await verifyVault(options)).toMatchObject({ status: 'proven' });
 });
 
-test('nothing is written or deleted there', async () => {
+test('a vault viewed as of a past time is read-only', async () => {
   const refused = { name: 'VaultReadOnly' };
   await expect((await openVault(locate(), String)).putOnce('a', new Uint8Array())).rejects.toMatchObject(refused);
   await expect(openWritableVault(locate(), String)).rejects.toMatchObject(refused);

@@ -10,7 +10,7 @@ describe('the database that a deployment really uses', () => {
   });
 
   test.each(['false', 'no-such-program-here', 'true', 'echo two words', "printf 'a\\nb'"])(
-    'is never guessed when %s says nothing of use',
+    'is never guessed when %s gives no usable answer',
     async (command) => {
       await expect(queryDatabaseName(command, env)).rejects.toMatchObject({
         name: 'DeploymentSilent',
@@ -19,7 +19,7 @@ describe('the database that a deployment really uses', () => {
     },
   );
 
-  test('takes the place of the one in the address', async () => {
+  test('overrides the database in the address', async () => {
     const yaml = `
 network: acme
 vault: { folder: ./vault }

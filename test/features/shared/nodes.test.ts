@@ -70,7 +70,7 @@ describe('prepareNodeDatabasesAndOrder', () => {
     await expect(prepare(rest)).rejects.toThrow('MEDIATOR_DB_URL');
   });
 
-  test('finds out one database under two names, users and spellings, with its place, and shows no password', async () => {
+  test('detects one database under two names, users or spellings, and shows no password', async () => {
     const env = { ...urls, SEQUENCER_DB_URL: 'postgres://other:secret-pw@db.internal:5432/mediator?sslmode=require' };
     const failure = await prepare(env).catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(ConfigInvalid);
@@ -101,7 +101,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     await expect(prepare(urls, text)).rejects.toThrow(NotSupportedYet);
   });
 
-  test('with a database in RDS plans the call, and is not backed up on this machine', async () => {
+  test('a node with a database in RDS is planned, but not backed up locally', async () => {
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const prepared = await prepare(urls, synchronizer.replace(mediator, 'rdsCluster: my-db'));
     expect(prepared.databases.has('mediator')).toBe(false);
@@ -114,7 +114,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     ).not.toThrow();
   });
 
-  test('with a database in RDS is backed up on this machine if its writers are stopped, but takes no dumps of others', async () => {
+  test('a node in RDS is backed up locally if its writers are stopped, but cannot also have dumps', async () => {
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const text = synchronizer
       .replace(mediator, 'rdsCluster: my-db, positions: { url: { env: MEDIATOR_DB_URL } }')
@@ -124,7 +124,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     expect(() => assertLocalCaptureSupported(prepared, true)).toThrow(NotSupportedYet);
   });
 
-  test('gives the workflow names alone', async () => {
+  test('passes only names to the workflow', async () => {
     const context = loaded(synchronizer, urls);
     const run = buildBackupRunInput(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
     expect(JSON.stringify(run)).not.toContain('pw');
@@ -146,7 +146,7 @@ describe('a slot', () => {
   });
 });
 
-describe('the nodes meant', () => {
+describe('choosing nodes', () => {
   const two = loaded(
     synchronizer.replace(
       'retention:',
@@ -154,12 +154,12 @@ describe('the nodes meant', () => {
     ),
   ).config;
 
-  test('are those that are enabled, or the one named', () => {
+  test('selects the enabled nodes, or the named one', () => {
     expect(selectNamedOrEnabledNodes(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
     expect(selectNamedOrEnabledNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
   });
 
-  test('are asked for where there are several, and suggested where the name is wrong', () => {
+  test('asks for a name if there are several, and suggests one for a typo', () => {
     expect(() => requireNamedOrOnlyNode(two, undefined)).toThrow(UnknownNode);
     expect(() => requireNamedOrOnlyNode(two, 'synchronizr-2')).toThrow('synchronizr-2');
   });

@@ -47,14 +47,14 @@ test('an operator uses the folder that the service has for this config', async (
   expect(findStateFolders(root, 'lab', { HOME: at('home') }, at('service')).current).toContain(at('home'));
 });
 
-test('configs do not share their values, and nothing is written beside them', async () => {
+test('configs do not share state, and nothing is written next to them', async () => {
   await createStateStore(await load(), 'x.json').write(1);
   const read = async (file: string) => createStateStore(await load(file), 'x.json').read();
   expect(await Promise.all(['etc/one.yaml', 'etc/two.yaml', 'one.yaml'].map(read))).toEqual([1, undefined, undefined]);
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('a value beside the config is found, and does not come back once it is cleared', async () => {
+test('state stored next to the config is found, and does not return once cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');

@@ -84,7 +84,7 @@ test('the checks and the rows share one read of a node, a chain and the members'
   expect(requested.filter((key) => once.includes(key)).sort()).toEqual(once.sort());
 });
 
-test('a node that is backed up every second may lose a minute', async () => {
+test('a node that is backed up every second has a loss limit of one minute', async () => {
   const { assessment } = await readNetworkStatus(await folder.load([SET_NODE.replace('4 hours', '1 second')]));
   expect(assessment.recovery).toMatchObject([{ maxLossSeconds: 60 }]);
 });

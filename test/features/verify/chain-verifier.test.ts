@@ -20,7 +20,7 @@ import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-histor
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { parseStoredJson } from '../../support/forge.ts';
 
-test('a record that names another compression than its file in a folder has is wrong', async () => {
+test('a record whose compression differs from its file in a folder fails verification', async () => {
   const { vault, run } = await createHistoryFixture(4);
   await run('one');
   const record = parseStoredJson<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
@@ -71,7 +71,7 @@ test('Ctrl-C ends the verification of a file in a bucket before its end', async 
   await expect(verify([record])).rejects.toThrow('interrupted');
 });
 
-test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {
+test('the genesis is compared with the history’s current block 0, not an abandoned one', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();
   const all = await createMembers(5);

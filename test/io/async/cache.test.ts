@@ -40,7 +40,7 @@ test('a failure in the background does not leave the old result in place', async
   await expect(read()).rejects.toThrow('unreachable');
 });
 
-test('a clock that steps back does not keep a result', async () => {
+test('a cached result is not kept when the clock steps back', async () => {
   const { fixture, read } = createFixture();
   await read();
   fixture.now = -60_000;

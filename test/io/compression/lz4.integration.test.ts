@@ -20,7 +20,7 @@ describe('an LZ4 frame', () => {
     }
   });
 
-  withLz4.each([['-B4'], ['-B4 -BD -BX'], ['-B7 -9']])('of `lz4 %s` gives what went in', (options) => {
+  withLz4.each([['-B4'], ['-B4 -BD -BX'], ['-B7 -9']])('output of `lz4 %s` decompresses to its input', (options) => {
     const noise = createHash('shake128', { outputLength: 150_000 }).digest();
     const input = Buffer.concat([noise, Buffer.alloc(200_000), noise.subarray(0, 999), Buffer.alloc(99_999, 'ledger')]);
     expect(decompressLz4(spawnSync('lz4', ['-c', ...options.split(' ')], { input }).stdout).equals(input)).toBe(true);

@@ -30,11 +30,11 @@ describe('an archive', () => {
     expect(await readFile(join(cwd, 'to/file'))).toEqual(await readFile(join(cwd, 'file')));
   });
 
-  test('fails with its own error, though all files are there: its proof comes at its end', async () => {
+  test('a source that fails at its very end fails the unpacking, though all files are there', async () => {
     await expect(unpack(pieces(archive, new Error('damaged')))).rejects.toThrow('damaged');
   });
 
-  test('that is cut, or a machine without tar, is named', async () => {
+  test('a truncated archive and a missing tar program are reported', async () => {
     await expect(unpack(pieces(archive.subarray(0, 100_000)))).rejects.toMatchObject({ name: 'NotUnpacked' });
     await expect(unpack(pieces(archive), { PATH: cwd })).rejects.toMatchObject({ name: 'NotUnpacked' });
   });

@@ -13,7 +13,7 @@ import { URL_PARAMETERS as CONFIG_PARAMETERS, PostgresUrl } from '../../../src/p
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 
 describe('a database’s address', () => {
-  test('is taken apart, each part decoded', () => {
+  test('is parsed, and each part is decoded', () => {
     expect(parseConnection({ url })).toEqual({
       host: 'db.internal',
       port: 6543,
@@ -36,7 +36,7 @@ describe('a database’s address', () => {
     expect(parseConnection({ url: 'postgres://me:x@/shop', via: 'docker exec -i db' })).toMatchObject({ host: '' });
   });
 
-  test('names the database that the server has, which cuts longer names to 63 bytes', () => {
+  test('a database name is cut to 63 bytes, as the server does', () => {
     const databaseOf = (name: string) =>
       parseConnection({ url: `postgres://me@db/${encodeURIComponent(name)}` }).database;
     expect(databaseOf('x'.repeat(70))).toBe('x'.repeat(63));
@@ -44,14 +44,14 @@ describe('a database’s address', () => {
   });
 
   test.each(['password=hunter2', 'sslcert=/x', 'options=-csearch_path'])(
-    'with ?%s is refused, not half obeyed',
+    'an address with ?%s is refused, not partly applied',
     (query) => {
       expect(() => parseConnection({ url: `postgres://me@db/shop?${query}` })).toThrow(BadPostgresSource);
       expect(PostgresUrl.safeParse(`postgres://me@db/shop?${query}`).success).toBe(false);
     },
   );
 
-  test('has one list of parameters, whoever reads it', () => {
+  test('all parsers accept the same list of parameters', () => {
     expect([...CONFIG_PARAMETERS]).toEqual(URL_PARAMETERS);
   });
 
@@ -78,7 +78,7 @@ describe('a database’s address', () => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 
-  test('with a root certificate is of a server that is verified in full', () => {
+  test('a root certificate turns on full server verification', () => {
     expect(parseConnection({ url, sslRootCert: 'root.crt' })).toMatchObject({
       sslMode: 'verify-full',
       sslRootCert: 'root.crt',
@@ -118,7 +118,7 @@ describe('a database’s address', () => {
     );
   });
 
-  test('does not come back in a text that somebody else wrote', () => {
+  test('the password is removed from other programs’ messages', () => {
     const serverMessage = `FATAL: p@ss:word is wrong for ${url} and postgres://other:pw@host`;
     expect(redactPassword(serverMessage, parseConnection({ url }))).toBe(
       'FATAL: … is wrong for postgres://db.internal:6543/my%20shop and postgres://host',
@@ -126,7 +126,7 @@ describe('a database’s address', () => {
   });
 });
 
-describe('a password that stands in the address as it is', () => {
+describe('an unencoded password in the address', () => {
   test.each(['pa#ss', 'pa/ss', 'pa?ss', 'pa@ss', '100%', '%!a', '12/34', '#/?@%', '/x:y', 'p#a:1/s@s'])(
     'is understood: %s',
     (password) => {
@@ -140,7 +140,7 @@ describe('a password that stands in the address as it is', () => {
     ['pa#s%20s', '%23'],
     ['pa/s%2Fs', '%2F'],
     ['pa%sword', '%25'],
-  ])('and may be encoded in part, is refused without being shown: %s', (password, remedy) => {
+  ])('a possibly half-encoded password is refused without being shown: %s', (password, remedy) => {
     const refused = () => parseConnection({ url: `postgres://node:${password}@127.0.0.1:5432/app` });
     expect(refused).toThrow(BadPostgresSource);
     expect(refused).toThrow(remedy);

@@ -108,7 +108,7 @@ describe('the rows of tables in a dump', () => {
     ]);
   });
 
-  testRecorded('close the archive if nobody wants more of them', async () => {
+  testRecorded('the archive is closed when the reader stops early', async () => {
     const archive = await recorded();
     let isClosed = false;
     const source = async function* () {

@@ -70,7 +70,7 @@ describeWithEveryPostgres('a database', () => {
   });
 
   test.each(PAIRS)(
-    'of PostgreSQL %i comes back from the dump of pg_dump %i, by a superuser and by its owner',
+    'a PostgreSQL %i database is restored from pg_dump %i, by a superuser and by its owner',
     async (version, tools) => {
       const server = servers.get(version);
       if (server === undefined) throw new Error(`no server ${version}`);
@@ -91,7 +91,7 @@ describeWithEveryPostgres('a database', () => {
     [15, NEWEST, 't'],
     [NEWEST, NEWEST, 'p'],
     [NEWEST, NEWEST, 'd'],
-  ])('of PostgreSQL %i comes back from an import of pg_dump %i -F%s', async (version, tools, format) => {
+  ])('a PostgreSQL %i database is restored from an import of pg_dump %i -F%s', async (version, tools, format) => {
     const server = servers.get(version);
     if (server === undefined) throw new Error(`no server ${version}`);
     const dump = await dumpAndConvert(getPostgresBin(tools), server.own.url('origin'), `-F${format} --create`);
@@ -100,7 +100,7 @@ describeWithEveryPostgres('a database', () => {
   });
 
   test.each(MAJORS)(
-    'of another role can be replaced on PostgreSQL %i after the statement that is named',
+    'another role’s database can be replaced on PostgreSQL %i after the suggested statement',
     async (version) => {
       const server = servers.get(version);
       if (server === undefined) throw new Error(`no server ${version}`);

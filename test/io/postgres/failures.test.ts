@@ -18,7 +18,7 @@ test.each([
   });
 });
 
-test('a user without the right CONNECT gets the statement that gives it', () => {
+test('a user without CONNECT is shown the statement that grants it', () => {
   const serverMessage = 'permission denied for database "app": User does not have CONNECT privilege.';
   for (const code of ['42501', '']) {
     expect(createClassifiedPostgresError(serverMessage, connection, { code })).toMatchObject({

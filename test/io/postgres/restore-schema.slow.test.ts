@@ -9,7 +9,7 @@ import { describeWithPostgres } from '../../support/postgres.ts';
 import { queryValue } from '../../support/sets/volume-databases.ts';
 
 describeWithPostgres('a dump of the schema public alone', () => {
-  test('comes back, although every new database has this schema', async () => {
+  test('is restored, although every new database already has this schema', async () => {
     const server = await startThrowawayPostgres();
     try {
       await queryValue(server.url('postgres'), 'CREATE TABLE box AS SELECT 7 AS value');

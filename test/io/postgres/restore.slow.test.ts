@@ -110,7 +110,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restoreDump(source(), 'thrown', 'pg_dump-custom', failing(), options)).rejects.toThrow('last byte');
   });
 
-  test('is not waited for when the signal aborts', async () => {
+  test('an abort ends the restore without waiting', async () => {
     await databases.create('aborted', 'origin');
     const abort = new AbortController();
     const endless = async function* () {
@@ -126,7 +126,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restored).rejects.toThrow('enough');
   });
 
-  test('goes behind a command as well, with the password on no command line', async () => {
+  test('also restores through a command, with no password on the command line', async () => {
     const script = join(folder, 'behind.sh');
     await writeFile(script, `#!/bin/sh\nprintf '%s\\n' "$*" >> ${folder}/seen\nPATH=${server.tools}:$PATH exec "$@"\n`);
     await chmod(script, 0o755);
@@ -150,7 +150,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(stdout).not.toContain(server.password);
   });
 
-  test('lets its owner in, whatever kept him out of the old one', async () => {
+  test('lets its owner connect, whatever blocked access to the old database', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     for (const name of ['fenced', 'fresh']) await databases.create(name, 'origin');
     for (const command of [
@@ -212,13 +212,13 @@ describeWithPostgres('a database restored from its dump', () => {
     });
   });
 
-  describe('and the names on its server', () => {
+  describe('database names on a server', () => {
     const commentsOf = async (...names: string[]) => {
       const all = await databases.listDatabases();
       return all.flatMap(({ name, comment }) => (names.includes(name) ? [[name, comment]] : []));
     };
 
-    test('change all at once or not at all', async () => {
+    test('are renamed all at once or not at all', async () => {
       for (const name of ['one', 'two', 'taken']) await databases.create(name, 'origin');
       const other = await openDatabaseServer(source(), options);
       const doomed = other.rename([
@@ -281,7 +281,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.end();
     });
 
-    test('can be locked by one of us only', async () => {
+    test('only one process can hold the lock', async () => {
       const other = await openDatabaseServer(source(), options);
       expect([await databases.tryLock('a'), await other.tryLock('a'), await other.tryLock('b')]).toEqual([
         true,

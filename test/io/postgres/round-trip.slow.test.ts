@@ -27,7 +27,7 @@ import { connectPostgres } from '../../support/sets/demo-network.ts';
 const run = promisify(execFile);
 const options = { environment: process.env };
 
-describeWithPostgres('a database that has everything', () => {
+describeWithPostgres('a database with every kind of object', () => {
   let server: ThrowawayPostgres;
   let there: FeatureServer;
   let dump: Buffer;
@@ -94,7 +94,7 @@ describeWithPostgres('a database that has everything', () => {
     ]);
   };
 
-  test('comes back as it was by a superuser, and the node goes on', async () => {
+  test('a superuser restores it exactly, and the node keeps working', async () => {
     expect(await restoreAs('postgres', 'whole')).toEqual([]);
     expect(await schemaOf('whole')).toEqual(await schemaOf('origin'));
     expect(await readDatabaseProperties(there, 'whole')).toEqual(await readDatabaseProperties(there, 'origin'));
@@ -102,7 +102,7 @@ describeWithPostgres('a database that has everything', () => {
     await runNodeWorkload(there, 'whole');
   });
 
-  test('comes back by its ordinary owner but for what is left out by name, and the node goes on', async () => {
+  test('its ordinary owner restores all but the listed omissions, and the node keeps working', async () => {
     const leftOut = await restoreAs(ROLES.node, 'modest');
     expect(titles(leftOut)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     expect(isMissingRequiredObject(leftOut)).toBe(false);
@@ -119,7 +119,7 @@ describeWithPostgres('a database that has everything', () => {
     ['-Fd -j2', true],
     ['-Fp -Z1 --create --clean --if-exists', true],
     ['-Fp --verbose --inserts', false],
-  ])('comes back as it was from an import of `pg_dump %s`', async (how, hasDatabase) => {
+  ])('is restored exactly from an import of `pg_dump %s`', async (how, hasDatabase) => {
     const name = `imported_${how.replaceAll(/\W/g, '').toLowerCase()}`;
     const converted = await dumpAndConvert(server.tools, server.url('origin'), how);
     expect(await restoreAs('postgres', name, converted)).toEqual([]);
@@ -129,14 +129,14 @@ describeWithPostgres('a database that has everything', () => {
       expect(await readDatabaseProperties(there, name)).toEqual(await readDatabaseProperties(there, 'origin'));
   });
 
-  test('comes back from imported plain SQL by its ordinary owner, who leaves out the same', async () => {
+  test('its ordinary owner restores it from imported plain SQL, with the same omissions', async () => {
     const converted = await dumpAndConvert(server.tools, server.url('origin'), '-Fp');
     const expected = LEFT_OUT_BY_NODE.filter((what) => !what.startsWith("the database's"));
     expect(titles(await restoreAs(ROLES.node, 'from_sql', converted))).toEqual(expected.toSorted());
     expect(await readAllRows(there, 'from_sql')).toEqual(await readAllRows(there, 'origin'));
   });
 
-  test('is as it was after the listed SQL, with missing roles, guards of rows and rights', async () => {
+  test('the listed SQL completes the restore, with missing roles, row policies and grants', async () => {
     await admin.query('CREATE ROLE report');
     await admin.query('CREATE ROLE "the owner"');
     await admin.query('CREATE DATABASE guarded OWNER node');
@@ -188,14 +188,14 @@ describeWithPostgres('a database that has everything', () => {
     expect((await schemaOf('regained')).toSorted()).toEqual(before.toSorted());
   });
 
-  test('comes back behind a command too, where psql is asked', async () => {
+  test('is also restored through a command that runs psql', async () => {
     const left = await restoreAs(ROLES.node, 'behind', dump, `env "PATH=${server.tools}:/usr/bin:/bin"`);
     expect(titles(left)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     await isOwners('behind');
     expect(await readAllRows(there, 'behind')).toEqual(await readAllRows(there, 'origin'));
   });
 
-  test('has its settings and rights by hand too, as spec/formats/vault-v1.md says', async () => {
+  test('the manual steps in spec/formats/vault-v1.md restore its settings and grants', async () => {
     for (const statement of [
       'CREATE DATABASE plain OWNER node CONNECTION LIMIT 9',
       'ALTER DATABASE plain SET search_path TO ledger, public',
@@ -210,7 +210,7 @@ describeWithPostgres('a database that has everything', () => {
     expect(await readDatabaseProperties(there, 'plain')).toEqual(about);
   });
 
-  test('is noted in the receipt by what makes it, and by no value of a setting', async () => {
+  test('the receipt records how it was created, but no setting’s value', async () => {
     await admin.query(`ALTER DATABASE origin SET app.secret TO 'hunter2'`);
     await admin.query(`CREATE ROLE app LOGIN IN ROLE node`);
     await admin.query(`ALTER ROLE app SET search_path TO ledger, "odd, name"`);

@@ -25,14 +25,14 @@ describe('the tools for a dump', () => {
     expect(selectOldestCompatibleToolFolder(found, undefined, server)).toEqual(named(major));
   });
 
-  test('are those that the configuration names, if they can', () => {
+  test('the configured tools are used if their version fits', () => {
     expect(selectOldestCompatibleToolFolder([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
     expect(() => selectOldestCompatibleToolFolder([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
       expect.objectContaining({ name: 'ToolOlderThanServer', message: expect.stringContaining('/tools/14') }),
     );
   });
 
-  test('are missed by name, with what to install', () => {
+  test('missing dump tools are reported, with what to install', () => {
     expect(() => selectOldestCompatibleToolFolder(found, undefined, '19.1')).toThrow(
       expect.objectContaining({
         name: 'ToolOlderThanServer',
@@ -56,7 +56,7 @@ describe('the tools that read an archive', () => {
     expect(selectArchiveReader(folders, minor)).toEqual(named(major));
   });
 
-  test('are missed by name, with what to install', () => {
+  test('missing restore tools are reported, with what to install', () => {
     expect(() => selectArchiveReader([named(15)], 16)).toThrow(
       expect.objectContaining({ name: 'NoPostgresTools', remedy: expect.stringContaining('postgres install 18') }),
     );
@@ -96,7 +96,7 @@ describe('folders of PostgreSQL’s programs', () => {
       .filter(({ folder }) => folder.startsWith(root))
       .map(({ folder, version }) => `${folder.slice(root.length + 1)} ${version}`);
 
-  test('are the one given, those on the PATH, and what was fetched; what does not run is none', async () => {
+  test('include the given folder, the PATH and downloads, but no broken programs', async () => {
     const found = [
       'path 16.1',
       'cache/postgres/server-18.7.0-beta.19/bin 18.7',
@@ -106,7 +106,7 @@ describe('folders of PostgreSQL’s programs', () => {
     expect(await ours(join(root, 'given'))).toEqual(['given 14.9', ...found]);
   });
 
-  test('that are given are not passed over for others', async () => {
+  test('a given folder is never skipped for another', async () => {
     expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({
       major: 14,
       given: true,

@@ -13,14 +13,14 @@ describe('a command of the config', () => {
     ['sh -c "echo first; echo the reason >&2; exit 3"', /exited with 3: the reason/],
     ['sh -c "kill -9 $$"', /exited with SIGKILL/],
     ['no-such-program', /ENOENT/],
-  ])('%s fails with its last words', async (command, why) => {
+  ])('%s fails with its last output', async (command, why) => {
     await expect(runDetachedCommandOrThrow(command, 10, place)).rejects.toMatchObject({
       name: 'CommandFailed',
       message: expect.stringMatching(why),
     });
   });
 
-  test('is killed when its time is over', async () => {
+  test('is killed at its time limit', async () => {
     await expect(runDetachedCommandOrThrow('sleep 60', 0.1, place)).rejects.toMatchObject({
       message: expect.stringMatching(/has not ended after 0.1 s/),
     });

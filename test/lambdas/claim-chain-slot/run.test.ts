@@ -72,7 +72,7 @@ describe('a chain that is started every hour', () => {
     expect(await day('2026-11-26')).toEqual([]);
   });
 
-  test('goes on each hour behind a run that took as many files as one may, unless one is under way', async () => {
+  test('continues hourly after a run that hit the file limit, unless one is running', async () => {
     const it = await createHistoryFixture(FILES_PER_RUN + 3, { blocksPerFile: 1 });
     await it.run('2026-11-24T06:00:00Z');
     const start = (slot: string) => startIn(it.vault, { ...ON, timeZone: 'UTC' }, slot, 'schedule');
@@ -89,18 +89,18 @@ describe('a chain that is started every hour', () => {
     expect(await start('2026-11-24T10:00:00Z')).toMatchObject({ outcome: 'not-due' });
   });
 
-  test('is run by hand whatever the settings are', async () => {
+  test('a manual run ignores the settings', async () => {
     const { start } = chainFixture(OFF);
     expect(await start('2026-11-24T07:00:00Z', 'manual')).toMatchObject({ outcome: 'taken' });
   });
 
-  test('is run at the hours of its time zone, and on a day of 25 hours at those that `serve` has, too', async () => {
+  test('runs at the hours of its time zone, and like `serve` on a 25-hour day', async () => {
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-11-24')).toEqual(['05:00', '11:00', '17:00', '23:00']);
     // Midnight is at 22:00 UTC of the day before; the clocks go back at 01:00 UTC, and six hours stay six hours.
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-10-25')).toEqual(['04:00', '10:00', '16:00', '23:00']);
   });
 
-  test('whose settings were damaged is not run by guess', async () => {
+  test('a chain with damaged settings is not run', async () => {
     const { vault, set, start } = chainFixture(ON);
     await set('2026-11-24T06:30:00Z', { timesADay: 1 });
     vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));

@@ -75,7 +75,7 @@ describe('the copies of a backup’s snapshots', () => {
     expect(fixture.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
   });
 
-  test('lack nothing afterwards, and a look at what was lacking changes nothing', async () => {
+  test('nothing is missing afterwards, and checking again changes nothing', async () => {
     const lacking = await listUncopiedSnapshots(fixture.vault, fixture.second, 100);
     expect(lacking.map(({ seq, component }) => ({ seq, component }))).toEqual([
       { seq: 1, component: 'app' },
@@ -90,7 +90,7 @@ describe('the copies of a backup’s snapshots', () => {
     expect([...fixture.second.objects.keys()]).toEqual(before);
   });
 
-  test('are named by the turn that has copied the last object, with a time until which they are looked at', async () => {
+  test('the run that copies the last object lists the snapshots to copy, with a deadline', async () => {
     const { vault, second, now } = fixture;
     const journal = { note: () => {}, failure: () => {} };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
@@ -130,7 +130,7 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('end the same whichever call is throttled, is not answered, or loses its answer', async () => {
+  test('the result is the same whichever call is throttled, unanswered or loses its response', async () => {
     await untilDone();
     const calls = fixture.here.log.length + fixture.there.log.length;
     expect(calls).toBeGreaterThan(10);
@@ -153,7 +153,7 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('of two lookers at once are made once', async () => {
+  test('two concurrent runs make each copy once', async () => {
     await Promise.all([fixture.look(), fixture.look()]);
     fixture.pass(120);
     await Promise.all([fixture.look(), fixture.look()]);
@@ -161,7 +161,7 @@ describe('the copies of a backup’s snapshots', () => {
     expect(await fixture.look()).toMatchObject({ done: true });
   });
 
-  test('in another Region of one account are shared with nobody', async () => {
+  test('copies to another Region of the same account are not shared', async () => {
     fixture = createTwoAccounts({ account: FIRST });
     await fixture.seal('one');
     await untilDone();
@@ -170,9 +170,9 @@ describe('the copies of a backup’s snapshots', () => {
   });
 });
 
-describe('what is waited for', () => {
+describe('waiting', () => {
   test.each(['ModifyDBSnapshotAttribute', 'CopyDBSnapshot'])(
-    'is a snapshot that RDS is busy with at %s',
+    'waits for a snapshot that RDS is busy with at %s',
     async (busy) => {
       const strike = ({ action }: { action: string }) =>
         action === busy ? { code: 'InvalidDBSnapshotState' } : undefined;
@@ -196,7 +196,7 @@ describe('what is waited for', () => {
     expect(await fixture.look()).toMatchObject({ copied: 4, going: 2, waiting: 0 });
   });
 
-  test('is left to the next run when this one has looked for long enough', async () => {
+  test('leaves the rest to the next run after polling for long enough', async () => {
     await fixture.look();
     expect(await fixture.look(0)).toMatchObject({ done: true, waitSeconds: 0, going: 2 });
   });
@@ -221,7 +221,7 @@ test('a copy that RDS has not begun yet is waited for, and stays shared', async 
   expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
 });
 
-describe('what will not heal', () => {
+describe('permanent faults', () => {
   /** Fails by this, and has ended the other snapshot’s copy all the same; nothing stays shared. */
   async function fails(message: RegExp, remedy = /./) {
     await expect(untilDone()).rejects.toMatchObject({
@@ -247,7 +247,7 @@ describe('what will not heal', () => {
         : holdStatusThen(120, 'creating', holdStatus('available'));
   };
 
-  test('is a copy that failed; deleted by its account, it is made again', async () => {
+  test('a failed copy is a fault, and is made again once its account deletes it', async () => {
     await course('failed');
     await fails(/copy second-toy-net-\w+ .*failed/, /delete a failed copy/);
     fixture.there.state.course = () => holdStatus('available');
@@ -256,7 +256,7 @@ describe('what will not heal', () => {
     expect((await readCopyRecords(fixture.second, 'one'))['app']).toBeDefined();
   });
 
-  test('is a status that nobody knows', async () => {
+  test('an unknown status is a fault', async () => {
     await course('on-holiday');
     await fails(/"on-holiday", which this version does not know/);
   });
@@ -266,7 +266,7 @@ describe('what will not heal', () => {
     ['with another receipt', { 'ledgerhold:receipt': 'f'.repeat(64) }],
     ['with another predecessor', { 'ledgerhold:after:wallet': 'f'.repeat(64) }],
     ['that does not say when it was asked for', { 'ledgerhold:asked-at': 'once' }],
-  ])('is a copy under its name %s: it is not adopted', async (_, other) => {
+  ])('a copy with the same name %s is not adopted', async (_, other) => {
     const { order } = await app();
     await fixture.look();
     const copy = fixture.there.state.snapshots.get(order.id);
@@ -279,7 +279,7 @@ describe('what will not heal', () => {
   });
 
   test.each(['DBInstanceIdentifier', 'SourceDBSnapshotIdentifier'] as const)(
-    'is a copy under its name of another source (%s)',
+    'a copy with the same name from another source is a fault (%s)',
     async (field) => {
       const { order } = await app();
       await fixture.look();
@@ -291,7 +291,7 @@ describe('what will not heal', () => {
     },
   );
 
-  test('is a snapshot that was deleted before it was copied: it is named', async () => {
+  test('a snapshot deleted before it was copied is reported', async () => {
     const { reference } = await app();
     fixture.here.state.snapshots.delete(reference.id);
     await fails(new RegExp(`${reference.id} was deleted before it was copied`));
@@ -304,7 +304,7 @@ describe('what will not heal', () => {
     expect(called(fixture.here, /^ModifyDBSnapshot/)).toEqual([]);
   });
 
-  test('is a key that the second account may not use: the remedy is its policy', async () => {
+  test('a key that the second account may not use is a fault, whose remedy is the key policy', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
@@ -312,7 +312,7 @@ describe('what will not heal', () => {
     await fails(/KMSKeyNotAccessible/, /policy of the key/);
   });
 
-  test('is the default key of RDS, which can be shared with nobody', async () => {
+  test('the default RDS key is a fault, since it cannot be shared', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
@@ -320,14 +320,14 @@ describe('what will not heal', () => {
     await fails(/default key/, /default key of RDS can never be shared/);
   });
 
-  test('is a snapshot that is not encrypted', async () => {
+  test('an unencrypted snapshot is a fault', async () => {
     fixture = createTwoAccounts();
     await fixture.seal('one', null);
     await expect(untilDone()).rejects.toMatchObject({ message: expect.stringContaining('is not encrypted') });
     expect(called(fixture.there, /^Copy/)).toEqual([]);
   });
 
-  test('is a second account that is full: it is asked before anything is shared', async () => {
+  test('the second account’s quota is checked before anything is shared', async () => {
     fixture.there.state.quota = 0;
     await expect(fixture.look()).rejects.toMatchObject({
       message: expect.stringContaining('may have 0 manual snapshots'),
@@ -337,7 +337,7 @@ describe('what will not heal', () => {
     expect(fixture.failures).toHaveLength(2);
   });
 
-  test('is refused by IAM: the remedy is a deployment', async () => {
+  test('an IAM denial is a fault, whose remedy is a deployment', async () => {
     fixture.there.onCall(({ action }) =>
       action === 'CopyDBSnapshot' ? { code: 'AccessDenied', status: 403 } : undefined,
     );
@@ -368,7 +368,7 @@ describe('what will not heal', () => {
     await expect(fixture.look(0)).rejects.toMatchObject({ message: expect.stringContaining('sealed 17 hours ago') });
   });
 
-  test('is not an RDS that does not answer: that is for the workflow to ask again', async () => {
+  test('an unresponsive RDS is not a permanent fault, and the workflow retries', async () => {
     fixture.here.onCall(() => ({ code: 'Throttling' }));
     await expect(fixture.look()).rejects.toMatchObject({ name: 'RdsUnavailable' });
     expect((await listSnapshotReferences(fixture.vault))[0]?.kmsKey).toBe(KEY);

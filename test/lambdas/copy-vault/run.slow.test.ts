@@ -64,7 +64,7 @@ const under = (prefix: string) =>
     ),
   );
 
-describe('a turn of the copy', () => {
+describe('one run of the vault copy', () => {
   test('with enough time, copies everything to the second vault, which verifies offline', async () => {
     const { vault, second, turn, notes } = fixture();
     await backUp(vault, 1, 2);
@@ -81,7 +81,7 @@ describe('a turn of the copy', () => {
     expect(await turn()).toMatchObject({ done: true, objects: 0, bytes: 0, snapshots: [] });
   });
 
-  test('whose time is over finishes an object and says that it is not done; the turns after it are', async () => {
+  test('at its time limit, finishes the current object and leaves the rest to later runs', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const all = Object.keys(under('first')).length;
@@ -118,7 +118,7 @@ describe('a turn of the copy', () => {
     }
   });
 
-  test('does not take over what is damaged, and fails by its name until it is mended', async () => {
+  test('does not copy damaged files, and fails with a named error until they are repaired', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const [key = ''] = [...s3.memory.objects.keys()].filter((each) => each.endsWith('/app.bin'));

@@ -13,8 +13,8 @@ import { createDeployedDelivery } from '../../support/members/delivery-turns.ts'
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const bytes = (text: string) => Buffer.from(text);
-describe('a look at the members of a deployed network', () => {
-  test('lists who lacks something and is not at work, and nobody else', async () => {
+describe('listing the members of a deployed network', () => {
+  test('lists only members that are behind and have no delivery running', async () => {
     const { history, join, register, act, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('whole', 'lacking', 'busy', 'off');
@@ -28,7 +28,7 @@ describe('a look at the members of a deployed network', () => {
     expect((await look()).pages).toEqual([['lacking', 'new']]);
   });
 
-  test('lists who lacks nothing once its destination was not looked at for a week', async () => {
+  test('lists an up-to-date member if its destination was not checked for a week', async () => {
     const { history, join, look, turn, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('whole');
@@ -41,7 +41,7 @@ describe('a look at the members of a deployed network', () => {
     expect((await look()).pages).toEqual([]);
   });
 
-  test('lists who was at work and has ended since, if it lacks anything still', async () => {
+  test('lists a member whose delivery has ended if it is still behind', async () => {
     const { history, join, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('served', 'passed-over', 'at-work');
@@ -54,7 +54,7 @@ describe('a look at the members of a deployed network', () => {
     expect(found.pages).toEqual([['passed-over']]);
   });
 
-  test('counts whom a machine delivers to, and lists them never, also if they were at work', async () => {
+  test('counts locally served members, but never lists them', async () => {
     const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
@@ -89,7 +89,7 @@ describe('a look at the members of a deployed network', () => {
     expect((gauges['MembersLagging'] ?? 0) + (gauges['BackfillsStalled'] ?? 0)).toBe(1);
   });
 
-  test('measures by name who is late, and nobody else', async () => {
+  test('only late members get their own metrics', async () => {
     const { history, join, act, look, turn, gauges, later } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('bcd'));
     await join('whole', 'part', 'off', 'new');
@@ -110,7 +110,7 @@ describe('a look at the members of a deployed network', () => {
     expect(gauges['MemberBytes part']).toBeGreaterThan(4);
   });
 
-  test('reads the newest receipt of a member alone, and the members side by side', async () => {
+  test('reads only each member’s newest receipt, and members in parallel', async () => {
     const { vault, history, join, look, turn } = createDeployedDelivery();
     const members = Array.from({ length: 8 }, (_, n) => `bank-${n}`);
     await join(...members);
@@ -139,7 +139,7 @@ describe('a look at the members of a deployed network', () => {
     expect(most).toBeGreaterThan(members.length / 2);
   });
 
-  test('keeps nobody waiting for a member whose receipts are damaged, and counts it with those to be looked at', async () => {
+  test('a member with damaged receipts delays no other, and counts as needing attention', async () => {
     const { history, join, look, turn, gauges, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('damaged', 'lacking');
@@ -162,7 +162,7 @@ describe('a look at the members of a deployed network', () => {
     expect(await look(wait, 1000)).toMatchObject({ pages: [{ length: 5 }], more: false });
   });
 
-  test('lists no more than a state can hold, and says that there are others', () => {
+  test('lists no more members than fit into a state, and says that there are more', () => {
     const count = MEMBERS_PER_PAGE * MAX_MEMBER_PAGES;
     const ids = Array.from({ length: count + 1 }, (_, n) => MemberId.parse(`${n}-`.padEnd(39, 'x') + String(n % 10)));
     const found = paginateMembers(ids);
@@ -170,7 +170,7 @@ describe('a look at the members of a deployed network', () => {
     expect(Buffer.byteLength(JSON.stringify({ ...found, members: 10_000 }))).toBeLessThan(256 * 1024);
   });
 
-  test('starts each member of a page by a name that is the same within the minute', async () => {
+  test('starts each member’s execution under a name that is the same within the minute', async () => {
     const started: [string, object][] = [];
     const start = async (name: string, input: object) => {
       started.push([name, input]);
@@ -181,7 +181,7 @@ describe('a look at the members of a deployed network', () => {
     expect(started).toEqual([['bank-a_20261129T1234', { member: 'bank-a' }]]);
   });
 
-  test('starts a member once more within the minute where its execution has ended, and everybody behind it', async () => {
+  test('restarts a member within the minute if its execution has ended, and starts the rest too', async () => {
     const ended = ['bank-a_20261129T1234', 'bank-a_20261129T1234_2'];
     const started: string[] = [];
     const start = async (name: string) => {
@@ -204,7 +204,7 @@ describe('a look at the members of a deployed network', () => {
 });
 
 describe('reading back on AWS', () => {
-  test('is a turn of its own where nothing else is lacking, once a day, of members that let us', async () => {
+  test('runs once a day for up-to-date members that allow reads', async () => {
     const { history, join, joinReadable, look, turn, later, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await join('closed');
@@ -222,7 +222,7 @@ describe('reading back on AWS', () => {
     expect([...storeOf('open').keysRead].sort()).toEqual([...storeOf('open').objects.keys()].sort());
   });
 
-  test('suspends who has another byte, and is counted among those that an alarm is for', async () => {
+  test('suspends a member with a changed byte, and counts it for the alarm', async () => {
     const { history, joinReadable, look, turn, later, storeOf, vault, gauges } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await joinReadable('open');
@@ -234,7 +234,7 @@ describe('reading back on AWS', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
-  test('is learned to be granted by the check of a destination', async () => {
+  test('the destination check detects that reads are allowed', async () => {
     const { act, turn, vault, storeOf } = createDeployedDelivery();
     for (const [member, grantsReads] of [
       ['open', true],
@@ -248,8 +248,8 @@ describe('reading back on AWS', () => {
   });
 });
 
-describe('a turn of the delivery to one member', () => {
-  test('checks a destination that was registered before anything goes there, and goes on when it is a target', async () => {
+describe('one delivery run for one member', () => {
+  test('checks a newly registered destination before writing, and then delivers', async () => {
     const { history, act, turn, held, shared, vault, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -279,12 +279,12 @@ describe('a turn of the delivery to one member', () => {
     expect(await turn('bank-a')).toMatchObject({ outcome: 'whole', more: false });
   });
 
-  test('does nothing for a member that nobody knows', async () => {
+  test('does nothing for an unknown member', async () => {
     const { turn } = createDeployedDelivery();
     expect(await turn('nobody')).toMatchObject({ outcome: 'off', objects: 0 });
   });
 
-  test('does nothing for a member that a machine delivers to: no check, no file, no suspension', async () => {
+  test('does nothing for a locally served member: no check, file or suspension', async () => {
     const { history, join, turn, storeOf, later, vault, elsewhere } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('folder');
@@ -296,7 +296,7 @@ describe('a turn of the delivery to one member', () => {
     expect(storeOf('folder').objects.size).toBe(0);
   });
 
-  test('looks at a destination after a week also if it does not bring all', async () => {
+  test('checks a destination after a week, even if the delivery is incomplete', async () => {
     const { history, join, turn, storeOf, later, vault } = createDeployedDelivery();
     await join('bank-a');
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
@@ -307,7 +307,7 @@ describe('a turn of the delivery to one member', () => {
     expect((await readMember(vault, 'bank-a'))?.value.fault?.name).toBe('OVERWRITABLE');
   });
 
-  test('looks at a destination again after a week, and suspends one that would let us overwrite', async () => {
+  test('checks a destination again after a week, and suspends one that allows overwrites', async () => {
     const { history, join, turn, storeOf, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -325,11 +325,11 @@ describe('a turn of the delivery to one member', () => {
   });
 });
 
-describe('where a deployed delivery may go', () => {
+describe('destinations of a deployed delivery', () => {
   const to = (destination: Member['destination']) => ({ member: 'bank-a', destination }) as Member;
   const bucket = { kind: 'bucket', bucket: 'b-1', region: 'eu-central-1', account: '333333333333' } as const;
 
-  test('is a bucket of the account that the list has for this member, and nothing else', () => {
+  test('allows only a bucket in the member’s listed account', () => {
     expect(validateAwsDestination(to(bucket), { 'bank-a': '333333333333' })).toEqual(bucket);
     const faultOf = (
       destination: Member['destination'],
@@ -345,12 +345,12 @@ describe('where a deployed delivery may go', () => {
     expect(faultOf(null)).toBe('NOT_ON_AWS');
   });
 
-  test('is looked at for members with such a bucket alone', () => {
+  test('only members with such a bucket are listed', () => {
     const others = [{ ...bucket, endpoint: 'http://127.0.0.1' }, { kind: 'folder', path: '/tmp' } as const, null];
     expect([bucket, ...others].map(isAwsBucketDestination)).toEqual([true, false, false, false]);
   });
 
-  test('is nowhere else: what was registered otherwise is suspended by its fault, and a check names it', async () => {
+  test('any other destination is suspended, and a check reports it', async () => {
     const { history, join, run, vault, registry } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -367,8 +367,8 @@ describe('where a deployed delivery may go', () => {
   });
 });
 
-describe('what a member does while its delivery is at work', () => {
-  test('is seen by that delivery, which takes another turn; what it writes itself is no reason for one', async () => {
+describe('a member’s change during its delivery', () => {
+  test('starts another round, while the delivery’s own writes do not', async () => {
     const { history, second, join, asked, turn, held, shared, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -388,7 +388,7 @@ describe('what a member does while its delivery is at work', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('is no failure of it, also where the check is of a destination that it has given up meanwhile', async () => {
+  test('does not fail the delivery, even if the checked destination was replaced meanwhile', async () => {
     const { history, asked, turn, storeOf, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     const register = (path: string) => asked('bank-a', { what: 'register', destination: { kind: 'folder', path } });

@@ -9,8 +9,8 @@ const doesNotAnswer = async () => {
   throw new MemberUnavailable('away', 'Wait.');
 };
 
-describe('a turn that a member does not answer', () => {
-  test('says why a new destination could not be checked, until it is', async () => {
+describe('a delivery to an unresponsive member', () => {
+  test('reports why a new destination could not be checked, until the check succeeds', async () => {
     const { act, turn, look, vault, storeOf } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -23,7 +23,7 @@ describe('a turn that a member does not answer', () => {
     expect(await member()).toMatchObject({ state: 'checked', check: { faults: [] }, fault: null });
   });
 
-  test('degrades who does not answer its weekly check, tries again less and less often, and takes it back', async () => {
+  test('a member that misses its weekly check is degraded, retried with backoff, and recovers', async () => {
     const { history, join, turn, look, storeOf, later, vault } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await history.seal(bytes('a'));
@@ -42,7 +42,7 @@ describe('a turn that a member does not answer', () => {
     expect(await member()).toMatchObject({ state: 'active', fault: null, retry: null });
   });
 
-  test('comes again with every hour to a member whose store stays away', async () => {
+  test('retries hourly while a member’s store stays unreachable', async () => {
     const { history, join, turn, look, storeOf, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -56,7 +56,7 @@ describe('a turn that a member does not answer', () => {
     }
   });
 
-  test('tries a member that has failed at once where somebody asks for it', async () => {
+  test('retries a failed member at once on request', async () => {
     const { history, join, turn, act, look, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -69,7 +69,7 @@ describe('a turn that a member does not answer', () => {
     expect(await turn('bank-a')).toMatchObject({ outcome: 'whole' });
   });
 
-  test('leaves a suspension its fault where the check that it wants is not answered', async () => {
+  test('a suspension keeps its fault if its check gets no answer', async () => {
     const { register, act, turn, storeOf, vault } = createDeployedDelivery();
     await register('bank-a');
     await act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } });
@@ -82,7 +82,7 @@ describe('a turn that a member does not answer', () => {
     });
   });
 
-  test('takes back that a member has failed, also where it lacks nothing any more', async () => {
+  test('clears a member’s failure even if it is already up to date', async () => {
     const { history, join, turn, look, act, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -96,7 +96,7 @@ describe('a turn that a member does not answer', () => {
   });
 });
 
-describe('a turn goes on with what came while it was at work', () => {
+describe('a delivery picks up changes made while it runs', () => {
   test('a backup that finished during the read-back is delivered once', async () => {
     const { history, joinReadable, turn, storeOf, held, shared } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
@@ -141,7 +141,7 @@ describe('a turn goes on with what came while it was at work', () => {
     expect(held('bank-a').length === shared().length).toBe(again);
   });
 
-  test('a check that was asked for and a chain that is wanted since, also where it does not read back', async () => {
+  test('picks up a requested check and a newly added chain, even without read-back', async () => {
     const { history, second, join, turn, act, storeOf, held, shared, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('b'));
@@ -160,7 +160,7 @@ describe('a turn goes on with what came while it was at work', () => {
     expect((await readMember(vault, 'bank-a'))?.value.checkAsked).toBeUndefined();
   });
 
-  test('a destination that was registered while the one before was looked at', async () => {
+  test('picks up a destination registered while the previous one was being checked', async () => {
     const { act, turn, storeOf, vault } = createDeployedDelivery();
     const to = (path: string) => ({ what: 'register', destination: { kind: 'folder', path } }) as const;
     await act('bank-a', to('/first'));
@@ -176,7 +176,7 @@ describe('a turn goes on with what came while it was at work', () => {
   });
 });
 
-describe('a turn where a chain is damaged', () => {
+describe('a delivery with a damaged chain', () => {
   async function damagedFixture() {
     const fixture = createDeployedDelivery();
     await fixture.history.seal(bytes('a'));
@@ -186,7 +186,7 @@ describe('a turn where a chain is damaged', () => {
     return fixture;
   }
 
-  test('goes on turn after turn with the others while there is more, and fails by it in the end', async () => {
+  test('delivers the other chains to the end, and then fails', async () => {
     const { turn, held, shared, storeOf, later } = await damagedFixture();
     storeOf('bank-a').onPut = () => later(20);
     let turns = 0;
@@ -197,13 +197,13 @@ describe('a turn where a chain is damaged', () => {
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
   });
 
-  test('reads back what is there before it fails', async () => {
+  test('reads back existing files before it fails', async () => {
     const { turn, storeOf } = await damagedFixture();
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
     expect(storeOf('bank-a').keysRead).not.toEqual([]);
   });
 
-  test('comes to an end also where a turn has time for nothing, since nothing more is sound', async () => {
+  test('ends even if a round has no time for anything, since nothing intact remains', async () => {
     const { turn } = await damagedFixture();
     await turn('bank-a').catch(() => {});
     await expect(turn('bank-a', 0)).rejects.toMatchObject({ kind: 'violation' });

@@ -54,7 +54,7 @@ describe('a restore test on AWS', () => {
     expect(record?.rtoMilliseconds).toBeLessThan(2_000_000);
   });
 
-  test('fails if what comes back violates the ledger’s laws', async () => {
+  test('fails if the restored databases violate the ledger’s invariants', async () => {
     Object.assign(fixture.heights, { app: 9 });
     await fixture.drill();
     const record = await fixture.newest();
@@ -79,7 +79,7 @@ describe('a restore test on AWS', () => {
 });
 
 describe('after a failure', () => {
-  test.each(['drillBegin', 'drillRestore', 'drillCheck'])('of %s nothing is left', async (name) => {
+  test.each(['drillBegin', 'drillRestore', 'drillCheck'])('a failure of %s leaves nothing behind', async (name) => {
     const step = fixture.steps[name];
     if (step === undefined) throw new Error(`there is no step ${name}`);
     let calls = 0;
@@ -98,7 +98,7 @@ describe('after a failure', () => {
     expect(fixture.left()).toEqual([]);
   });
 
-  test('of the restore the record says why', async () => {
+  test('the record says why the restore failed', async () => {
     fixture.here.onCall(({ action }) => (action.startsWith('Restore') ? { code: 'InstanceQuotaExceeded' } : undefined));
     await fixture.drill();
     const record = await fixture.newest();
@@ -106,7 +106,7 @@ describe('after a failure', () => {
     expect(record?.steps.at(-1)?.text).toContain('InstanceQuotaExceeded');
   });
 
-  test('a run that was stopped anywhere leaves nothing beyond the next run, of its node or of another one', async () => {
+  test('whatever a stopped run leaves is removed by the next run of any node', async () => {
     const { steps } = fixture;
     const working = { ...steps };
     let leaving = 0;

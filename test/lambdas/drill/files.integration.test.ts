@@ -38,7 +38,7 @@ const stepOf = async (fixture: DrillFixture, component: string) =>
   (await fixture.newest())?.steps.find(({ name }) => name === `open ${component}`);
 
 describe('a restore test on AWS that may decrypt', () => {
-  test('opens the identities beside the restored databases', async () => {
+  test('decrypts the identities as well as restoring the databases', async () => {
     const fixture = await createFixtureWith();
     await fixture.drill();
     const record = await fixture.newest();
@@ -95,7 +95,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(fixture.here.log.filter(({ action }) => action.startsWith('Restore'))).toEqual([]);
   });
 
-  test('names the fault, and not what it could not open either', async () => {
+  test('reports the fault, and not the files that it could not decrypt because of it', async () => {
     const kms = createBackupKmsMock();
     const fixture = createDrillFixture({ decrypt: kms.decrypt });
     await sealWithFiles(fixture, { ...whole, app: healthy.app }, kms.encryption);
@@ -129,7 +129,7 @@ describe('a restore test on AWS that may decrypt', () => {
 });
 
 describe('a restore test on AWS that may not decrypt', () => {
-  test('passes, and names what it has not opened', async () => {
+  test('passes, and lists what it has not decrypted', async () => {
     const fixture = await createFixtureWith({ opens: false });
     await fixture.drill();
     const record = await fixture.newest();

@@ -54,7 +54,7 @@ describeWithPostgres('the Lambda in the isolated network', () => {
     });
   });
 
-  test('says by its name that the password is not in force yet', async () => {
+  test('reports with a named error that the password is not in effect yet', async () => {
     await expect(ask('the-old-one')).rejects.toMatchObject({ name: 'WrongPassword' });
   });
 });

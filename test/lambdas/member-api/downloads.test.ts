@@ -19,7 +19,7 @@ describe('the history of a chain, to the operator', () => {
     return fixture;
   };
 
-  test('is the same listing as a member’s, also of a chain that the configuration no longer has, or before its first run', async () => {
+  test('matches a member’s listing, even for an unconfigured chain or before the first run', async () => {
     const fixture = await sealed();
     const all = (await fixture.call(OPERATOR, 'GET', listing)).json;
     expect(all).toEqual((await fixture.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium')).json);
@@ -37,7 +37,7 @@ describe('the history of a chain, to the operator', () => {
     });
   });
 
-  test('is downloaded, each object that a manifest lists, with its size and digest beside the URL', async () => {
+  test('each object in a manifest gets a download URL with its size and digest', async () => {
     const fixture = await sealed();
     const { json } = await fixture.call(OPERATOR, 'GET', listing);
     const { key, size, sha256: digest } = json.manifests[0].files[1];
@@ -83,7 +83,7 @@ describe('the history of a chain, to the operator', () => {
     expect(fixture.failures).toEqual([]);
   });
 
-  test('has nothing to download of what a manifest cites elsewhere', async () => {
+  test('offers no download for an object that a manifest cites elsewhere', async () => {
     const fixture = await sealed();
     const key = 'chain/consortium/manifests/00000003.json';
     const second = Buffer.from(fixture.vault.objects.get('chain/consortium/manifests/00000002.json') ?? '');
@@ -122,7 +122,7 @@ describe('the history of a chain, to the operator', () => {
   );
 
   test.each([listing, download(1, 'chain/consortium/slot-1-block-0-0.rlp')])(
-    'is no business of a member, a stranger or who has not signed: %s',
+    'is denied to members, outsiders and unsigned requests: %s',
     async (url) => {
       const fixture = await sealed();
       for (const who of [BANK_A, STRANGER, undefined]) {

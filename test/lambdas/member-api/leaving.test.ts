@@ -16,7 +16,7 @@ describe('a member that leaves', () => {
     return fixture;
   };
 
-  test('is no target any more, keeps its destination in the registry, and leaves once', async () => {
+  test('gets no more deliveries, keeps its registered destination, and can leave only once', async () => {
     const fixture = await joined();
     const left = await leave(fixture);
     expect(left).toMatchObject({ status: 200, json: { state: 'left', environmentBackupTarget: false, n: 4 } });
@@ -29,7 +29,7 @@ describe('a member that leaves', () => {
     );
   });
 
-  test('comes back by registering again, from the beginning, as often a day as anybody registers', async () => {
+  test('can register again from the start, within the usual daily limit', async () => {
     const fixture = await joined();
     await leave(fixture);
     const back = await fixture.call(BANK_A, 'PUT', put, BUCKET);
@@ -42,14 +42,14 @@ describe('a member that leaves', () => {
     expect(statuses).toEqual([...Array.from({ length: 8 }, () => 200), 429]);
   });
 
-  test('can do so also where it has changed its mind all day', async () => {
+  test('can leave even after reaching the daily limit of changes', async () => {
     const fixture = await joined();
     for (let n = 0; n < 200; n++) await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 });
     expect((await fixture.call(BANK_A, 'PATCH', one, { chains: ['consortium'] })).status).toBe(429);
     expect((await leave(fixture)).json.state).toBe('left');
   });
 
-  test('gets around nothing that the operator has spoken, before it or after', async () => {
+  test('cannot bypass an operator’s decision by leaving', async () => {
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     const suspended = await joined();
     const fault = { name: 'SUSPENDED', message: 'm', remedy: 'r' };
@@ -70,7 +70,7 @@ describe('a member that leaves', () => {
   });
 });
 
-describe('a member that the operator has taken out', () => {
+describe('a member that the operator has removed', () => {
   const takenOut = async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);

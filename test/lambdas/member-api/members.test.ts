@@ -15,7 +15,7 @@ const put = '/members/bank-a/destination';
 const one = '/members/bank-a';
 
 describe('a member that registers itself', () => {
-  test('names a bucket, and the account is the one that AWS attests; it gets nothing before it says so', async () => {
+  test('registers a bucket under its authenticated account, and gets nothing until it opts in', async () => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect({ status, json }).toMatchObject({
@@ -38,7 +38,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
   });
 
-  test('is registered anew where it asks to be filled again, so often a day as any other', async () => {
+  test('asking for a refill registers it again, within the daily limit', async () => {
     const fixture = createApiFixture();
     const { json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -49,7 +49,7 @@ describe('a member that registers itself', () => {
     expect(await again()).toMatchObject({ status: 429, json: { error: { name: 'TooManyActs' } } });
   });
 
-  test('twice at once ends with two versions, one after the other, and one of the two buckets', async () => {
+  test('two concurrent registrations give two consecutive versions, and one bucket wins', async () => {
     const fixture = createApiFixture();
     const asked = ['one', 'two'].map((bucket) =>
       fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-${bucket}` }),
@@ -60,7 +60,7 @@ describe('a member that registers itself', () => {
     expect(versions[1]?.value.previous).toBe(versions[0]?.sha256);
   });
 
-  test('in a loop is refused for the day, and for no other member', async () => {
+  test('too many registrations are refused for the day, for that member only', async () => {
     const fixture = createApiFixture();
     const statuses = [];
     for (let n = 0; n < 11; n++)
@@ -71,7 +71,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'a-bucket-12' })).status).toBe(200);
   });
 
-  test('that changes its mind all day is refused, too', async () => {
+  test('too many changes in a day are refused too', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const statuses = [];
@@ -107,7 +107,7 @@ describe('a member that registers itself', () => {
     expect({ status, error: json.error }).toMatchObject({ status: 400, error: { name, remedy: expect.any(String) } });
   });
 
-  test('may name its own key, and a name that only its account can have', async () => {
+  test('may name its own key, and a bucket name reserved for its account', async () => {
     const kmsKey = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd';
     const bucket = 'ledgers-222222222222-eu-west-1-an';
     const { json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, bucket, kmsKey });
@@ -116,7 +116,7 @@ describe('a member that registers itself', () => {
 });
 
 describe('a member that changes its entry', () => {
-  test('is a target, pauses, goes on, and chooses chains', async () => {
+  test('can opt in, pause, resume, and choose chains', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -131,7 +131,7 @@ describe('a member that changes its entry', () => {
     expect(await patched({ chains: null })).toMatchObject({ state: 'active', chains: null });
   });
 
-  test('takes chain files or none, and what it says of neither stays as it is', async () => {
+  test('can turn chain files on or off, and omitted settings stay unchanged', async () => {
     const fixture = createApiFixture();
     expect((await fixture.call(BANK_A, 'PUT', put, BUCKET)).json.chainFiles).toBe(true);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -167,7 +167,7 @@ describe('a member that changes its entry', () => {
     expect((await fixture.call(BANK_A, 'PATCH', one, body)).status).toBe(400);
   });
 
-  test('asks for a check, once; it is wanted until it was made', async () => {
+  test('a requested check is recorded once, and stays pending until it runs', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -193,7 +193,7 @@ describe('a member that changes its entry', () => {
     }
   });
 
-  test('ends a suspension that a fault has brought by registering again, and never one that the operator spoke', async () => {
+  test('registering again ends a suspension caused by a fault, but never the operator’s', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const suspended = (name: string) => ({ what: 'suspend', fault: { name, message: 'm', remedy: 'r' } }) as const;
@@ -212,7 +212,7 @@ describe('a member that changes its entry', () => {
     expect(again.json).toMatchObject({ state: 'invited', fault: null });
   });
 
-  test('that the operator has taken out cannot change anything, nor register again by itself', async () => {
+  test('a removed member cannot change anything or register again', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', { what: 'leave' });
@@ -225,7 +225,7 @@ describe('a member that changes its entry', () => {
   });
 });
 
-describe('whoever is not the member', () => {
+describe('anyone other than the member', () => {
   const routes = [
     ['GET', ''],
     ['PATCH', ''],
@@ -238,7 +238,7 @@ describe('whoever is not the member', () => {
   ] as const;
 
   test.each(routes)(
-    '%s /members/{id}%s is refused alike to another, a stranger, the operator, for nobody',
+    '%s /members/{id}%s is refused alike for another member, an outsider, the operator and an unknown id',
     async (method, rest) => {
       const fixture = createApiFixture();
       const asked = [
@@ -255,12 +255,12 @@ describe('whoever is not the member', () => {
     },
   );
 
-  test.each(routes)('%s /members/{id}%s is refused to who has not signed', async (method, rest) => {
+  test.each(routes)('%s /members/{id}%s is refused for unsigned requests', async (method, rest) => {
     const { status, json } = await createApiFixture().call(undefined, method, `/members/bank-a${rest}`, BUCKET);
     expect({ status, name: json.error.name }).toEqual({ status: 403, name: 'CallerUnknown' });
   });
 
-  test('gets nowhere by a path that leads elsewhere', async () => {
+  test('path traversal gives no access', async () => {
     const fixture = createApiFixture();
     const dotted = await fixture.call(BANK_A, 'PUT', '/members/bank-a/../bank-b/destination', BUCKET);
     expect(dotted).toMatchObject({ status: 403, json: { error: { name: 'NotYourMember' } } });
@@ -278,7 +278,7 @@ describe('whoever is not the member', () => {
 });
 
 describe('a request', () => {
-  test('that is too long, no JSON, no object, or has more than it may is refused before anything is read', async () => {
+  test('an oversized or malformed request is refused before anything is read', async () => {
     const fixture = createApiFixture();
     const bodies = [
       `"${'x'.repeat(9000)}"`,
@@ -302,14 +302,14 @@ describe('a request', () => {
     }
   });
 
-  test('of a principal with a name longer than the registry takes is written with what fits', async () => {
+  test('a principal’s name is truncated to fit the registry', async () => {
     const fixture = createApiFixture();
     const arn = `arn:aws:iam::222222222222:user/${'p'.repeat(500)}/ann`;
     expect((await fixture.call({ ...BANK_A, arn }, 'PUT', put, BUCKET)).status).toBe(200);
     expect((await fixture.call(BANK_A, 'GET', one)).json.by).toBe(arn.slice(0, 300));
   });
 
-  test('over a registry that was edited is answered with no word of it, which is in the log', async () => {
+  test('a tampered registry is logged, and the response does not reveal it', async () => {
     const fixture = createApiFixture();
     fixture.vault.objects.set('members/bank-a/00000001.json', Buffer.from('{"secret":1}'));
     const { status, json } = await fixture.call(BANK_A, 'GET', one);
@@ -320,7 +320,7 @@ describe('a request', () => {
 });
 
 describe('what a member has changed', () => {
-  test('is checked and delivered at once: the deliveries are started, and by nothing that only asks', async () => {
+  test('a change starts a check and a delivery at once, and a read does not', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
@@ -331,7 +331,7 @@ describe('what a member has changed', () => {
     expect(fixture.started).toHaveLength(3);
   });
 
-  test('starts a look of its own, also within a minute, and what changes nothing starts none', async () => {
+  test('each change starts its own check, even within a minute, and a no-op starts none', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
@@ -345,7 +345,7 @@ describe('what a member has changed', () => {
     expect(fixture.started.at(-1)).toBe('bank-a_20261101T0001_3');
   });
 
-  test('is in the registry, and answered so, also when the deliveries cannot be started', async () => {
+  test('a change is stored and confirmed even if the deliveries cannot be started', async () => {
     const fixture = createApiFixture();
     const failing = { start: async () => Promise.reject(new Error('throttled')) };
     Object.assign(fixture.ports, { deliveries: failing });

@@ -55,7 +55,7 @@ describe('the backup of a chain', () => {
     expect(fixture.vault.objects.size).toBe(0);
   });
 
-  test.each(['GET', 'PUT', 'PATCH'])('is no business of a member or a stranger: %s', async (method) => {
+  test.each(['GET', 'PUT', 'PATCH'])('is denied to members and outsiders: %s', async (method) => {
     const fixture = createApiFixture();
     for (const [who, name] of [
       [BANK_A, 'OperatorOnly'],
@@ -78,7 +78,7 @@ describe('the backup of a chain', () => {
     expect(fixture.vault.objects.size).toBe(0);
   });
 
-  test('whose newest settings do not follow the ones before is not guessed', async () => {
+  test('settings that do not follow the previous version are an error', async () => {
     const fixture = createApiFixture();
     await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await fixture.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });

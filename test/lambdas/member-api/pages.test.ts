@@ -12,7 +12,7 @@ import { generateKeys } from '../../support/sets/toy-sets.ts';
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 
 describe('the receipts of a member', () => {
-  test('come in pages from the oldest on, each as it was signed', async () => {
+  test('receipts are paged oldest first, each exactly as signed', async () => {
     const fixture = createApiFixture();
     const { signer } = generateKeys();
     await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
@@ -93,7 +93,7 @@ async function readableFixture() {
   };
 }
 
-describe('what was read back at a member', () => {
+describe('a member’s read-back results', () => {
   test('a member sees the read-back result for its current destination only, with the affected key', async () => {
     const { call, prove, leave, registered } = await readableFixture();
     const getReadBack = async () => (await call(BANK_A, 'GET', '/members/bank-a')).json.readBack;
@@ -107,7 +107,7 @@ describe('what was read back at a member', () => {
     expect(await getReadBack()).toBeNull();
   });
 
-  test('comes in pages from the oldest on, each proof as it was signed, also of an earlier destination', async () => {
+  test('are paged oldest first, exactly as signed, including earlier destinations', async () => {
     const { call, prove, signer, leave } = await readableFixture();
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json).toEqual({ proofs: [], next: null });
     for (let n = 1; n <= 51; n++) await prove({ bytes: n });
@@ -124,7 +124,7 @@ describe('what was read back at a member', () => {
     }
   });
 
-  test('is for the member alone', async () => {
+  test('only the member can read them', async () => {
     const { call, prove } = await readableFixture();
     await prove();
     const { status, json } = await call(BANK_B, 'GET', '/members/bank-a/proofs');
@@ -132,7 +132,7 @@ describe('what was read back at a member', () => {
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json.proofs).toHaveLength(1);
   });
 
-  test('is not answered for where a proof is not as it was signed', async () => {
+  test('a result with an invalid signature is not returned', async () => {
     const { call, prove, vault, failures } = await readableFixture();
     for (let n = 1; n <= 3; n++) await prove({ bytes: n });
     const one = Buffer.from(vault.objects.get('proofs/bank-a/00000001.json') ?? []).toString();
@@ -161,7 +161,7 @@ describe('the history', () => {
     expect(rest).toMatchObject({ manifests: [{ seq: 51 }, { seq: 52 }], next: null });
   });
 
-  test('is that of a chain which the member wants, and there is', async () => {
+  test('is available only for an existing chain that the member has chosen', async () => {
     const fixture = createApiFixture();
     const named = async (url: string) => (await fixture.call(BANK_A, 'GET', url)).json.error?.name;
     expect(await named('/members/bank-a/history')).toBe('NoSuchChain');

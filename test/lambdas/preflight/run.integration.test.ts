@@ -38,13 +38,13 @@ async function account(used = 0, quota = 100) {
 const THREE: readonly RdsAddress[] = [{ instance: 'a' }, { instance: 'b' }, { instance: 'c' }];
 const clusters = (count: number): readonly RdsAddress[] => Array.from({ length: count }, () => ({ cluster: 'x' }));
 
-describe('the room for a run', () => {
-  test('is there if its snapshots just fit', async () => {
+describe('the snapshot quota check before a run', () => {
+  test('passes if the snapshots just fit', async () => {
     const { ask } = await account(97);
     expect(await ask([...THREE, ...clusters(100)])).toEqual({ snapshots: 103 });
   });
 
-  test('is not with one more, which is refused with the arithmetic, before anything is captured', async () => {
+  test('refuses one snapshot too many, with the numbers, before anything is backed up', async () => {
     const { ask } = await account(98);
     await expect(ask([...THREE, { cluster: 'x' }])).rejects.toMatchObject({
       name: 'QuotaReached',
@@ -55,19 +55,19 @@ describe('the room for a run', () => {
     });
   });
 
-  test('is counted by the account’s own quota, of each kind', async () => {
+  test('uses the account’s own quota for each kind of snapshot', async () => {
     const { ask } = await account(98, 200);
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
     await expect(ask(clusters(201))).rejects.toThrow('0 manual snapshots of clusters + 201');
   });
 
-  test('is asked for by no node without snapshots, even where the quota is used up', async () => {
+  test('is skipped for a node without snapshots, even if the quota is used up', async () => {
     const { ask, asked } = await account(100);
     expect(await ask([])).toEqual({ snapshots: 0 });
     expect(asked()).toEqual([]);
   });
 
-  test('is not taken for granted where RDS is silent', async () => {
+  test('does not pass if RDS does not answer', async () => {
     const { rds, ask } = await account();
     const deny = { code: 'AccessDenied', status: 403 };
     rds.onCall(({ action }) => (action === 'DescribeAccountAttributes' ? deny : undefined));
@@ -75,7 +75,7 @@ describe('the room for a run', () => {
   });
 });
 
-describe('a database that cannot be captured', () => {
+describe('a database that cannot be snapshotted', () => {
   const spoilt: readonly (readonly [string, RdsAddress, DBInstance])[] = [
     ['read replica of primary', { instance: 'c' }, { ReadReplicaSourceDBInstanceIdentifier: 'primary' }],
     ['an instance of the cluster x', { instance: 'c' }, { DBClusterIdentifier: 'x' }],
@@ -84,21 +84,18 @@ describe('a database that cannot be captured', () => {
     ['default key', { instance: 'c' }, { KmsKeyId: DEFAULT_KEY }],
   ];
 
-  test.each(spoilt)(
-    'is refused before the first capture of the run, though it is the last: %s',
-    async (why, last, as) => {
-      const { rds, ask, asked } = await account();
-      rds.addInstance('c', as);
-      const isDefaultKey = async (key: string) => key === DEFAULT_KEY;
-      await expect(ask([{ instance: 'a' }, { cluster: 'x' }, last], isDefaultKey)).rejects.toMatchObject({
-        name: 'SourceUnusable',
-        message: expect.stringContaining(why),
-      });
-      expect(asked().filter((action) => !action.startsWith('Describe'))).toEqual([]);
-    },
-  );
+  test.each(spoilt)('is refused before the run’s first snapshot, even if it comes last: %s', async (why, last, as) => {
+    const { rds, ask, asked } = await account();
+    rds.addInstance('c', as);
+    const isDefaultKey = async (key: string) => key === DEFAULT_KEY;
+    await expect(ask([{ instance: 'a' }, { cluster: 'x' }, last], isDefaultKey)).rejects.toMatchObject({
+      name: 'SourceUnusable',
+      message: expect.stringContaining(why),
+    });
+    expect(asked().filter((action) => !action.startsWith('Describe'))).toEqual([]);
+  });
 
-  test('is one that is stopped, or in a state that nobody knows', async () => {
+  test('a stopped database, or one in an unknown state, is refused', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', {}, holdStatus('stopped'));
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'SourceUnusable' });
@@ -106,13 +103,13 @@ describe('a database that cannot be captured', () => {
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'UnknownStatus' });
   });
 
-  test('is none under the default key where nothing is copied elsewhere', async () => {
+  test('the default key is accepted if nothing is copied elsewhere', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', { KmsKeyId: DEFAULT_KEY });
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
   });
 
-  test('is none that is busy: its capture waits for it; but what waiting does not heal is seen beneath', async () => {
+  test('a busy database is waited for, but its permanent problems are still reported', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', { KmsKeyId: DEFAULT_KEY }, holdStatus('backing-up'));
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
@@ -126,7 +123,7 @@ describe('a database that cannot be captured', () => {
   });
 });
 
-test('what a run takes is read from the captures, by node', () => {
+test('the snapshots that a run needs are counted per node from its components', () => {
   const elsewhere = { elsewhere: { kind: 'postgres', at: 'somewhere' } };
   const node = {
     app: { rds: { instance: 'a' } },

@@ -23,7 +23,7 @@ const receipts = (notes: Record<string, string>) =>
     typeof verifyChainManifestsCitedByReceipts
   >[1];
 
-describe('a capture after a chain', () => {
+describe('a payload backup after its chain’s backup', () => {
   test('records the chain backup that finished before it began, not one that finished meanwhile', async () => {
     const fixture = await createHistoryFixture(6);
     await fixture.run('one');
@@ -78,7 +78,7 @@ describe('which blocks a backup of payloads covers', () => {
     ['another block of that number', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
     ['another manifest', { 'after-manifest': '0'.repeat(64) }],
     ['no number', { 'covers-to-block': 'many' }],
-  ])('is violated where it names %s', async (_, change) => {
+  ])('fails verification if it names %s', async (_, change) => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
       { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },

@@ -47,7 +47,7 @@ function fixture() {
 }
 
 describe('createLocalCaptures', () => {
-  test('starts a capture once, however often it is asked to', async () => {
+  test('starts a dump only once, however often it is called', async () => {
     const { captures, taken, job } = fixture();
     const handles = [await captures.start(order), await captures.start(order)];
     expect(new Set(handles).size).toBe(1);
@@ -56,7 +56,7 @@ describe('createLocalCaptures', () => {
     job.resolve(captured);
   });
 
-  test('a poll waits no longer than it may, and no longer than it must', async () => {
+  test('a poll returns when the dump ends or its wait is over', async () => {
     const { captures, job } = fixture();
     const handle = await captures.start(order);
     expect(await captures.poll(handle, 0.01)).toEqual({ ended: false, progress: { bytes: 7 } });
@@ -77,7 +77,7 @@ describe('createLocalCaptures', () => {
     expect(events).toEqual(['started', 'progress', 'failed']);
   });
 
-  test('stop signals what runs and resolves when it has ended', async () => {
+  test('stop aborts running dumps and resolves when they have ended', async () => {
     const { captures, taken } = fixture();
     const handle = await captures.start(order);
     const reason = new Error('given up');
@@ -86,7 +86,7 @@ describe('createLocalCaptures', () => {
     await expect(captures.finish(handle)).rejects.toBe(reason);
   });
 
-  test('a handle of another process is refused by name', async () => {
+  test('a handle from another process is refused with a named error', async () => {
     const { captures } = fixture();
     await expect(captures.poll('node/slot/1/gone', 0)).rejects.toThrow('no capture node/slot/1/gone');
   });

@@ -113,8 +113,8 @@ async function retain(vault: MemoryVault, keepLast: number, now: Date) {
   return applyRetention(await planRetention(question), ports(vault, now));
 }
 
-describe('an artifact in pieces', () => {
-  test('is stored again only where it has changed, and reads as a whole', async () => {
+describe('a file stored in chunks', () => {
+  test('stores only changed chunks, and reads back as a whole', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', b: 'bb', log: 'y' });
@@ -130,7 +130,7 @@ describe('an artifact in pieces', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: [] });
   });
 
-  test('uses no piece that other people can open, or that is gone or cut', async () => {
+  test('reuses no chunk that has other recipients, or is missing or truncated', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     await backup(vault, 1, { a: 'aaa' }, 'two');
@@ -142,7 +142,7 @@ describe('an artifact in pieces', () => {
     expect(await proof(vault)).toMatchObject({ status: 'violated', codes: ['ARTIFACT_CUT'] });
   });
 
-  test('is found damaged where one of its pieces is', async () => {
+  test('is reported as damaged if one chunk is', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const [key = ''] = stored(vault);
@@ -152,7 +152,7 @@ describe('an artifact in pieces', () => {
     expect(await proof(vault)).toEqual({ status: 'violated', codes: ['ARTIFACT_MISSING'] });
   });
 
-  test('ends all pieces after one has failed, and stores none', async () => {
+  test('one failed chunk aborts all others, and none is stored', async () => {
     const vault = new MemoryVault();
     const opened = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();
@@ -194,7 +194,7 @@ describe('an artifact in pieces', () => {
   });
 });
 
-describe('retention of pieces', () => {
+describe('retention of chunks', () => {
   test('removes chunks that no backup needs any more', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });

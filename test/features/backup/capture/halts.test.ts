@@ -42,14 +42,14 @@ async function leaveNote(holder: string | null): Promise<void> {
   await writeFile(join(folder, 'replica-state.json'), JSON.stringify(note));
 }
 
-describe('a service that is stopped for some work', () => {
-  test('runs again afterwards, and a note says so in between', async () => {
+describe('a service that is stopped for a backup', () => {
+  test('is restarted afterwards, and the stop is recorded meanwhile', async () => {
     const each = service();
     expect(await withServiceStopped(of, each, ports, signal, async () => 'done')).toMatchObject({ value: 'done' });
     expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
   });
 
-  test('runs again if it does not stop, if the work fails, and if the run is interrupted', async () => {
+  test('is restarted if stopping fails, the backup fails, or the run is interrupted', async () => {
     const abort = new AbortController();
     const interrupted = async () => {
       abort.abort(failure);
@@ -77,7 +77,7 @@ describe('a service that is stopped for some work', () => {
     expect(await restartAbandonedServices(ports, () => first)).toEqual([]);
   });
 
-  test('that does not start is tried again by the next process, and by this one', async () => {
+  test('a failed start is retried by this process and by the next', async () => {
     const down = {
       name: 'LeftStopped',
       message: 'replica DOES NOT RUN: a backup stopped it at 2026-11-21T08:00:00.000Z, and it does not start again',
@@ -131,12 +131,12 @@ describe('a service that a killed process has left stopped', () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('on another machine is left alone', async () => {
+  test('a service on another machine is left alone', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
     expect(await restartAbandonedServices(ports, () => service())).toEqual([]);
   });
 
-  test('is named if the config has forgotten it', async () => {
+  test('is reported if it is no longer in the config', async () => {
     await leaveNote(null);
     expect(await restartAbandonedServices(ports, () => undefined)).toMatchObject([
       { error: { name: 'HaltForgotten' } },

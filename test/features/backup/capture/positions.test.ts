@@ -13,13 +13,13 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
-  test('gives what the protocol reads, doubt included', async () => {
+  test('returns the protocol’s positions, including unknown ones', async () => {
     expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
     expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
   });
 
-  test('refuses a database that surely is another’s', async () => {
+  test('refuses a database that clearly belongs to another node', async () => {
     const refused = { status: 'refused', reason: 'it is empty' } as const;
     await expect(createValidatingPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
       name: 'WrongDatabase',
@@ -30,7 +30,7 @@ describe('createPositionReader', () => {
     });
   });
 
-  test('holds the registered id only against roles whose identity is compared', async () => {
+  test('compares the registered id only for roles that have an identity', async () => {
     const app = { component: 'app', role: 'app' };
     expect(await createValidatingPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });

@@ -42,7 +42,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('goes on from the last block of the history', async () => {
+  test('continues from the last saved block', async () => {
     const it = await createHistoryFixture(3);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 3, buildBranch(3, 1));
@@ -51,7 +51,7 @@ describe('a run over a chain', () => {
     expect((await it.run('three')).sealChain).toMatchObject({ seq: 3, records: 0, head: 5 });
   });
 
-  test('takes whole files of an earlier attempt over, and exports the others', async () => {
+  test('reuses complete files of an earlier attempt, and exports the others', async () => {
     const it = await createHistoryFixture(10);
     it.node.onBlock = (number) => {
       if (number === 6) throw new Error('killed');
@@ -100,7 +100,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('takes over nothing that the history once had and has taken out', async () => {
+  test('does not reuse files that were removed from the history', async () => {
     const it = await createHistoryFixture(8);
     await it.run('one');
     const first = it.node.chain;
@@ -125,7 +125,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('a reorganisation below the last end takes records out of the history, and exports what took their place', async () => {
+  test('a reorganization below the last saved block removes those records, and exports the new blocks', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -181,7 +181,7 @@ describe('a run over a chain', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('records are taken out by the word of the validators, and not by the monitor’s alone', async () => {
+  test('records are removed only if the validators agree, not on the monitor node’s answer alone', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -191,7 +191,7 @@ describe('a run over a chain', () => {
     expect(entries.map(({ canonical }) => canonical)).toEqual([true, true, true]);
   });
 
-  test('what the chain calls a record’s end by now is in the agreement', async () => {
+  test('the agreement records the chain’s current hash at a record’s last block', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -209,14 +209,14 @@ describe('a run over a chain', () => {
     expect((await it.records()).at(-1)?.end.number).toBe(9);
   });
 
-  test('a node of another chain is refused by name', async () => {
+  test('a node of another chain is refused with a named error', async () => {
     const it = await createHistoryFixture(4);
     await it.run('one');
     it.node.chain = await buildToyChain(buildBranch(8, 3));
     await expect(it.run('two')).rejects.toMatchObject({ name: 'AnotherChain' });
   });
 
-  test('a node of another, shorter chain is refused by name, though its genesis is the same', async () => {
+  test('a node of another, shorter chain is refused even with the same genesis', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     const first = it.node.chain;
@@ -230,7 +230,7 @@ describe('a run over a chain', () => {
     await expect(it.run('three')).rejects.toMatchObject({ name: 'NodeBehind' });
   });
 
-  test.each(['gzip', 'zstd'] as const)('stores files compressed by %s, and takes them over', async (compression) => {
+  test.each(['gzip', 'zstd'] as const)('stores files compressed with %s, and reuses them', async (compression) => {
     const it = await createHistoryFixture(6, { compression });
     it.node.onBlock = (number) => {
       if (number === 5) throw new Error('killed');
@@ -256,7 +256,7 @@ const acts: fc.Arbitrary<Act[]> = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-test('over all histories of appends, reorganisations, crashes and restarts the records are gapless, linked and exact', async () => {
+test('records stay gapless, linked and exact through any appends, reorganizations, crashes and restarts', async () => {
   await fc.assert(
     fc.asyncProperty(acts, async (history) => {
       const it = await createHistoryFixture(5);

@@ -63,7 +63,7 @@ const baseOptions = {
 const options = { executionId: 'run-1' };
 
 describe('a run', () => {
-  test('threads the state through tasks, by path, and ends with it', async () => {
+  test('passes the state through tasks by path, and returns it', async () => {
     const definition = machine('A', {
       A: task('a', { Parameters: { 'who.$': '$$.Execution.Id', 'n.$': '$.n' }, Next: 'B' }),
       B: task('b', { Parameters: { 'from.$': '$.a.out' }, End: true }),
@@ -75,7 +75,7 @@ describe('a run', () => {
     expect(await run.run({ n: 0 }, options)).toEqual({ n: 0, a: { out: ['run-1', 0] }, b: ['run-1', 0] });
   });
 
-  test('retries an error that is named, and ends with the very error that is not', async () => {
+  test('retries listed errors, and rethrows others unchanged', async () => {
     const calls: string[] = [];
     const error = broken();
     const definition = machine('A', { A: task('a', { Retry: retry, Catch: catchAll, End: true }), ...baseOptions });
@@ -95,14 +95,14 @@ describe('a run', () => {
     ]);
   });
 
-  test('ends with an error that nothing catches as it was thrown', async () => {
+  test('rethrows an uncaught error unchanged', async () => {
     const error = broken();
     const definition = machine('A', { A: task('a', { End: true }) });
     const run = createLocalWorkflowRuntime({ definition, steps: steps({ a: () => Promise.reject(error) }) });
     await expect(run.run({}, options)).rejects.toBe(error);
   });
 
-  test('waits as long as the state says', async () => {
+  test('a Wait state waits for its duration', async () => {
     const States = { W: { Type: 'Wait', SecondsPath: '$.s', Next: 'A' }, A: task('a', { End: true }) };
     const run = createLocalWorkflowRuntime({ definition: machine('W', States), steps: steps({ a: () => Date.now() }) });
     const before = Date.now();
@@ -111,8 +111,8 @@ describe('a run', () => {
   });
 });
 
-describe('what a step is given and gives', () => {
-  test('is held to its contract', async () => {
+describe('a step’s input and output', () => {
+  test('are validated against the step’s schema', async () => {
     const strict = defineStep({
       name: 'a',
       env: [],
@@ -134,7 +134,7 @@ describe('what a step is given and gives', () => {
     });
   });
 
-  test('may not pass 256 KiB, nor may a state', async () => {
+  test('may not exceed 256 KiB, nor may a state', async () => {
     const half = 'x'.repeat(140_000);
     const definition = machine('A', {
       A: task('a', { Next: 'B', Catch: catchAll }),
@@ -159,7 +159,7 @@ describe('what a step is given and gives', () => {
     expect(calls).toEqual(['b']);
   });
 
-  test('is what JSON can carry, as on AWS', async () => {
+  test('are limited to JSON values, as on AWS', async () => {
     const definition = machine('A', { A: task('a', { End: true }) });
     const run = createLocalWorkflowRuntime({
       definition,
@@ -170,7 +170,7 @@ describe('what a step is given and gives', () => {
 });
 
 describe('a task that takes too long', () => {
-  test('is signalled, and has ended before its retry or what a catcher leads to', async () => {
+  test('is aborted, and has ended before its retry or catch handler starts', async () => {
     let running = 0;
     let most = 0;
     let calls = 0;
@@ -194,7 +194,7 @@ describe('a task that takes too long', () => {
 });
 
 describe('a Map', () => {
-  test('of 1 ends an item before the next begins', async () => {
+  test('with concurrency 1, an item ends before the next begins', async () => {
     const log: string[] = [];
     const work = async ({ item }: Given) => {
       log.push(`> ${String(item.value)}`);
@@ -208,7 +208,7 @@ describe('a Map', () => {
     expect(log).toEqual(['> a', '< a', '> b', '< b']);
   });
 
-  test('never has more items at work than it says, and gives each its own', async () => {
+  test('never exceeds its concurrency, and gives each item its own input', async () => {
     let running = 0;
     let most = 0;
     const seen: unknown[] = [];
@@ -250,7 +250,7 @@ describe('a Map', () => {
 });
 
 describe('an abort', () => {
-  test('signals what runs, starts nothing more, does what a catcher leads to, and gives the reason', async () => {
+  test('aborts running tasks, starts no more, runs the catch handler, and returns the reason', async () => {
     const log: string[] = [];
     const stop = new AbortController();
     const reason = new Error('Ctrl-C');
@@ -278,7 +278,7 @@ describe('an abort', () => {
     await expect(run.run({ s: 300 }, { ...options, signal: stop.signal })).rejects.toThrow('Ctrl-C');
   });
 
-  test('is what a run over its own time ends like', async () => {
+  test('a run that exceeds its time limit ends like an abort', async () => {
     const definition = {
       ...machine('A', { A: task('a', { Catch: catchAll, End: true }), ...baseOptions }),
       TimeoutSeconds: 1,
@@ -310,7 +310,7 @@ describe('a definition and its steps', () => {
     ).toThrow('b is given the contract of c');
   });
 
-  test('are refused with anything that the engine would do in its own way', () => {
+  test('are refused if they use a feature that the local engine would run differently', () => {
     expect(() =>
       createLocalWorkflowRuntime({ definition: { ...definition, QueryLanguage: 'JSONata' }, steps: {} }),
     ).toThrow('QueryLanguage');

@@ -62,7 +62,7 @@ async function runCheck(
   return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
 }
 
-test('a retained vault of this network, with its keys, is well', async () => {
+test('a retained vault of this network passes, with its keys', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   expect(await runCheck(s3, context(RETAINED))).toEqual([
@@ -78,7 +78,7 @@ test('the vault of another network, and an empty bucket, are refused', async () 
   expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: has no vault of acme, but one of other/);
 });
 
-test('a vault that goes on in a newer format is refused', async () => {
+test('a vault continued in a newer format is refused', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   vault.objects.set('format-2.json', Buffer.from('{}'));
@@ -87,7 +87,7 @@ test('a vault that goes on in a newer format is refused', async () => {
   );
 });
 
-test('members of the vault are held against those of the config', async () => {
+test('the vault’s members are compared with those of the config', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   const registry = { vault, clock: { now: () => new Date(0) }, network: NetworkName.parse('acme'), by: 'a test' };
@@ -111,7 +111,7 @@ test('a secret that `aws.retained` lacks would be created again', async () => {
   expect(found[1]).toMatch(/^fail `aws.retained` lacks arn:\S+, whose .* Run `ledgerhold init --retained` again/);
 });
 
-test('a key that is being deleted is refused with the way back', async () => {
+test('a key pending deletion is refused, with how to cancel that', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const look = () => Promise.reject(new RetainedUnusable('the key K is PendingDeletion', 'Cancel it.'));
@@ -120,7 +120,7 @@ test('a key that is being deleted is refused with the way back', async () => {
   );
 });
 
-test('a vault that is left, and that the config does not take up, is named', async () => {
+test('a leftover vault that the config does not adopt is reported', async () => {
   const s3 = bucket();
   expect(await runCheck(s3, context('', NAMED))).toEqual([]);
   await s3.vaultOf('acme');
@@ -129,12 +129,12 @@ test('a vault that is left, and that the config does not take up, is named', asy
   ]);
 });
 
-test('secrets alone can be taken up', async () => {
+test('secrets can be adopted without a vault', async () => {
   const found = await runCheck(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
 
-test('a vault that is left is named, too, if only secrets are taken up', async () => {
+test('a leftover vault is also reported if only secrets are adopted', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));
@@ -144,14 +144,14 @@ test('a vault that is left is named, too, if only secrets are taken up', async (
   ]);
 });
 
-test('the vault of a network that is deployed is not left', async () => {
+test('a deployed network’s vault is not a leftover', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context('', NAMED), undefined, true);
   expect(found).toEqual([expect.stringMatching(/^ok acme is deployed already/)]);
 });
 
-test('what may not be asked is not checked', async () => {
+test('a check is skipped if the user lacks permission', async () => {
   const denied = () =>
     Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
   const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));

@@ -28,7 +28,7 @@ nodes:
   return findings.map(({ level, text: found }) => `${level} ${found}`);
 }
 
-test('secrets that exist are well, and each is asked for once', async () => {
+test('existing secrets pass, and each is requested once', async () => {
   const asked: string[] = [];
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     asked.push(id);
@@ -56,7 +56,7 @@ test('a secret in another Region or account is refused without a call', async ()
   ]);
 });
 
-test('what may not be asked is not checked', async () => {
+test('secrets are not checked if the user lacks permission', async () => {
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     throw new SecretsUnavailable(id, 'AccessDeniedException');
   });

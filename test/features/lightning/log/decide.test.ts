@@ -7,7 +7,7 @@ const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0
 const written = (at: number): LogHead => ({ version: at, write: 'written', record: 'written' });
 
 describe('what a log does with a write', () => {
-  test('only the next version is appended, also where versions start again at 0', () => {
+  test('only the next version is appended, also when versions wrap around to 0', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
@@ -20,7 +20,7 @@ describe('what a log does with a write', () => {
     );
   });
 
-  test('PRAGMAs alone never replace a write, nor lead to a version', () => {
+  test('PRAGMAs alone never replace a write or create a version', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });

@@ -9,7 +9,7 @@ import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
 
 describeWithMount('a full disk', () => {
-  test('makes the node wait, and nothing that was acknowledged is lost', async () => {
+  test('makes the node wait, and loses no acknowledged write', async () => {
     const parent = mkdtempSync(join(tmpdir(), 'ledgerhold-full-disk-'));
     const disk = join(parent, 'disk');
     await withSmallDisk(disk, '200k', async () => {
@@ -42,7 +42,7 @@ describeWithMount('a full disk', () => {
     rmSync(parent, { recursive: true });
   });
 
-  test('is no damage to the log, if a database cannot be rebuilt there', async () => {
+  test('a rebuild that fails for lack of space is not reported as log damage', async () => {
     using here = new LogFixture();
     await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
     const disk = join(here.root, 'disk');

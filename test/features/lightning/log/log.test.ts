@@ -8,7 +8,7 @@ import { addsChannel, toyWrites } from './toy-writes.ts';
 const damaged = expect.objectContaining({ name: 'LogDamaged' });
 
 describe('a log', () => {
-  test('loses only a write that was cut off, and keeps it when it comes again', async () => {
+  test('loses only a truncated write, and accepts it when it is sent again', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -19,7 +19,7 @@ describe('a log', () => {
     expect(await here.newest()).toBe(4);
   });
 
-  test('is named if a write has changed that others follow', async () => {
+  test('damage is reported if an earlier write has changed', async () => {
     using here = new LogFixture();
     const [first = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -30,7 +30,7 @@ describe('a log', () => {
     await expect(here.newest()).rejects.toEqual(damaged);
   });
 
-  test('is named if its end is missing that was acknowledged', async () => {
+  test('damage is reported if acknowledged writes are missing at the end', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -38,7 +38,7 @@ describe('a log', () => {
     await expect(here.newest()).rejects.toThrow(/1\.log is damaged: it ends at byte/);
   });
 
-  test('is named if a whole file is missing', async () => {
+  test('damage is reported if a whole file is missing', async () => {
     using here = new LogFixture();
     await here.with(async (log) => {
       for (const write of toyWrites(3)) await add(log, write);
@@ -64,7 +64,7 @@ describe('a log', () => {
     expect(await here.newest()).toBe(1);
   });
 
-  test('does not begin anew with an older database, also after a power loss', async () => {
+  test('is not reset to an older database, even after a power failure', async () => {
     using here = new LogFixture();
     await here.write(toyWrites(3));
     rmSync(join(here.folder, 'acknowledged'));

@@ -38,7 +38,7 @@ test('a write is acknowledged after one sync, never before', async () => {
   });
 });
 
-test('a write whose sync has failed is not acknowledged, and is written again when it comes again', async () => {
+test('a write whose sync failed is not acknowledged, and is rewritten when it is sent again', async () => {
   using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(2)) await add(log, write);

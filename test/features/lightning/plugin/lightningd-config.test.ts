@@ -55,7 +55,7 @@ describe('the config of lightningd', () => {
     expect(getDatabasePath(config)).toBe(resolve(config.folder, file));
   });
 
-  test('of `--conf` alone counts, if there is one', async () => {
+  test('only the `--conf` file counts, if there is one', async () => {
     write('.lightning/config', 'alias=general\n');
     write('etc/lightningd.conf', 'lightning-dir=node\ntestnet\n');
     const config = await read('--conf=etc/lightningd.conf');

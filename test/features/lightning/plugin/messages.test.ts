@@ -8,7 +8,7 @@ const TEXT = fc.string({
 });
 
 describe('messages', () => {
-  test('are found wherever the stream is cut, with any text in them, with and without blank lines', () => {
+  test('messages are parsed wherever the stream is split, with any content, with or without blank lines', () => {
     const objects = fc.array(fc.dictionary(TEXT, fc.array(TEXT, { maxLength: 3 }), { maxKeys: 3 }), { maxLength: 4 });
     const gaps = fc.constantFrom('', '\n\n', ' \n');
     fc.assert(
@@ -22,14 +22,14 @@ describe('messages', () => {
     );
   });
 
-  test('that are too large are an error at their end, which has their size', () => {
+  test('an oversized message gives an error with its size once it ends', () => {
     const split = createMessageSplitter(10);
     expect(split(Buffer.from('{"a":"12"} {"a":"')).map(String)).toEqual(['{"a":"12"}']);
     expect(split(Buffer.from('0123456789'))).toEqual([]);
     expect(() => split(Buffer.from('"} '))).toThrow(expect.objectContaining({ sizeBytes: 18 }));
   });
 
-  test('with anything else between them are an error', () => {
+  test('other data between messages is an error', () => {
     expect(() => createMessageSplitter()(Buffer.from('{} hello {}'))).toThrow('not JSON: hello {}');
   });
 });

@@ -19,7 +19,7 @@ const buildRequest = (params: string): Buffer =>
 const getWrites = ({ params }: { readonly params?: unknown }) => (params as { readonly writes: unknown }).writes;
 
 describe('a large request', () => {
-  test('gives the same bytes as when it is parsed whole, wherever its slices end', () => {
+  test('parsing in slices gives the same bytes as parsing at once', () => {
     const pattern = fc.array(fc.constantFrom(...CHARACTERS), { maxLength: 5 }).map((each) => each.join(''));
     const statements = fc.oneof(
       fc.tuple(pattern, fc.nat(20_000)).map(([text, times]) => [`"${text.repeat(times)}"`]),

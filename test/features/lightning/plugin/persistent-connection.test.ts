@@ -66,7 +66,7 @@ describe('the connection to a replica', () => {
     await expect(kept.append(write(2))).rejects.toThrow('restored elsewhere');
   });
 
-  test('is a new one after a failure, and none after the end', async () => {
+  test('is replaced after a failure, and not reopened after closing', async () => {
     await kept.append(write(1));
     target.isAway = true;
     await expect(kept.append(write(2))).rejects.toMatchObject({ name: 'TargetAway' });

@@ -40,7 +40,7 @@ describe('the plugin', () => {
   });
   afterEach(() => node.close());
 
-  test('has every change on the target before it is in the database, and before `init`', async () => {
+  test('stores every change on the replica before the database commits it, and before `init`', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.pragma('PRAGMA foreign_keys = OFF;');
@@ -88,7 +88,7 @@ describe('the plugin', () => {
     expect(node.strays).toBe(0);
   });
 
-  test('gives no answer while the replica is away, and says so in the log of lightningd', async () => {
+  test('blocks writes while the replica is unreachable, and says so in lightningd’s log', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.isAway = true;
@@ -123,7 +123,7 @@ describe('the plugin', () => {
   test.each([
     ['after `shutdown`', true, [{ version: 1, isStopped: true }]],
     ['without `shutdown`', false, []],
-  ])('reports a stop only if it is one: the line closes %s', async (_when, isAnnounced, reports) => {
+  ])('reports only real stops: the connection closes %s', async (_when, isAnnounced, reports) => {
     const plugin = startPlugin();
     node = new ModelNode({ file: ':memory:', startPlugin: () => plugin });
     await node.start();
@@ -144,7 +144,7 @@ describe('the plugin', () => {
     expect(node.version).toBe(1);
   });
 
-  test('stops a node that lacks only the newest change, and keeps that: a peer may have seen it', async () => {
+  test('stops a node that lacks only the newest change, and keeps that change, since a peer may have seen it', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.change([INVOICE], true);

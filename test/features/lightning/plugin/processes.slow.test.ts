@@ -19,7 +19,7 @@ const isGone = (pid: number) => async (): Promise<true | undefined> => {
 };
 
 describe('the plugin, its worker and a replica', () => {
-  test('go on when the worker is killed, and when the replica comes back', async () => {
+  test('keep working when the worker is killed, and when the replica comes back', async () => {
     await using guarded = await GuardedNode.create();
     const { node } = guarded;
     await node.start();
@@ -56,7 +56,7 @@ describe('the plugin, its worker and a replica', () => {
     await pollUntilDefined(isGone(worker), 'the end of the worker');
   });
 
-  test('outlive every signal that they can: lightningd would go on without them', async () => {
+  test('survive every catchable signal, since lightningd would continue without them', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
@@ -95,7 +95,7 @@ describe('the plugin, its worker and a replica', () => {
     restored.close();
   });
 
-  test('go on without the replica if they may, and lose nothing whatever is killed', async () => {
+  test('continue without the replica if allowed, and lose nothing whichever process is killed', async () => {
     await using guarded = await GuardedNode.create({ afterSeconds: 1, megabytes: 1 });
     const { node } = await started(guarded);
     await guarded.killReplica();

@@ -24,7 +24,7 @@ describe('a spool', () => {
   };
   const versions = () => [...readSpooledRecords(folder)].map(({ version }) => version);
 
-  test('loses only a change that was cut off, at whatever byte', () => {
+  test('loses only a change that was truncated, at any byte', () => {
     const log = filled(7, 8);
     const whole = readFileSync(log);
     const { bytes } = encodeRecord(RECORD.write, 9, packStatements(['never answered']));
@@ -40,7 +40,7 @@ describe('a spool', () => {
     }
   });
 
-  test('is refused if a change is missing or has changed that was answered', () => {
+  test('is refused if an acknowledged change is missing or altered', () => {
     const log = filled(7, 8);
     const whole = readFileSync(log);
     const changed = Buffer.from(whole);
@@ -54,7 +54,7 @@ describe('a spool', () => {
     }
   });
 
-  test('gives its changes with those that come meanwhile, and is empty then', () => {
+  test('drains its changes, including those that arrive meanwhile, and is then empty', () => {
     const spool = Spool.open(folder);
     spool.add(write(0xffff_ffff), MANY);
     const sent: number[] = [];

@@ -18,7 +18,7 @@ import { ReplicaFixture } from '../replica/fixture.ts';
 
 const MANY = 1e6;
 
-describe('a node that may go on without its replica', () => {
+describe('a node that may run without its replica', () => {
   let home: string;
   let folder: string;
   let replica: ReplicaFixture;
@@ -66,7 +66,7 @@ describe('a node that may go on without its replica', () => {
     while (!node.log.some((line) => line.includes(text))) await sleep(1);
   };
 
-  test('keeps its changes in the spool, says so, and brings them to the replica when it is back', async () => {
+  test('spools its changes, says so, and sends them to the replica when it is back', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await node.pragma('PRAGMA foreign_keys = OFF;');
@@ -80,7 +80,7 @@ describe('a node that may go on without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('goes on with it when its worker is killed, and waits when it was started anew itself', async () => {
+  test('keeps spooling when its worker is killed, and waits for the replica after its own restart', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     worker.kill();
@@ -110,7 +110,7 @@ describe('a node that may go on without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('always waits again once its operator wants that, and the replica then knows it', async () => {
+  test('waits for the replica again once the operator turns spooling off, and the replica records that', async () => {
     const maySpool = async () => {
       const reader = await replica.connect({ lease: 0 });
       const { maySpool: is } = await reader.status();
@@ -130,7 +130,7 @@ describe('a node that may go on without its replica', () => {
     await changed;
   });
 
-  test('never makes a spool anew that has vanished: it runs on with its replica, and does not start again', async () => {
+  test('never recreates a vanished spool: it keeps running with its replica, but cannot restart', async () => {
     rmSync(folder, { recursive: true });
     worker.kill();
     await node.change([INVOICE]);
@@ -161,7 +161,7 @@ describe('a node that may go on without its replica', () => {
     await expect(goOn()).rejects.toThrow('restored on another machine');
   });
 
-  test('goes on with another replica that has its whole database', async () => {
+  test('continues with another replica that has its whole database', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await node.change([INVOICE]);

@@ -51,7 +51,7 @@ describe('the databases of a replica', () => {
     expect(replica.warnings).toEqual([]);
   });
 
-  test('after changes without the plugin, the log begins anew with the node’s database', async () => {
+  test('after changes without the plugin, the log is reset to the node’s database', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
@@ -76,7 +76,7 @@ describe('the databases of a replica', () => {
     expect(await alice.newest()).toBe(11);
   });
 
-  test('a log that leads to no database is found on schedule', async () => {
+  test('a scheduled check finds a log from which no database can be rebuilt', async () => {
     await using replica = await ReplicaFixture.start({ verifyEvery: 50 });
     const alice = await replica.connect();
     for (const write of toyWrites(2)) await alice.append(write);

@@ -25,25 +25,28 @@ function writeDatabase(folder: string, nodeId: string, version: number): string 
 }
 
 describe('a replica’s copy belongs to one node_id', () => {
-  test.each(['a change', 'a snapshot'])('which it learns from %s, and knows after a restart', async (source) => {
-    await using replica = await ReplicaFixture.start();
-    const first = await replica.connect();
-    if (source === 'a change') await first.append(createFirstWrite(FIRST_ID));
-    else await first.upload(writeDatabase(replica.folder, FIRST_ID, 1));
-    expect(await first.status()).toMatchObject({ nodeId: FIRST_ID });
-    await replica.stop();
-    await replica.start();
+  test.each(['a change', 'a snapshot'])(
+    'learns the node_id from %s, and remembers it after a restart',
+    async (source) => {
+      await using replica = await ReplicaFixture.start();
+      const first = await replica.connect();
+      if (source === 'a change') await first.append(createFirstWrite(FIRST_ID));
+      else await first.upload(writeDatabase(replica.folder, FIRST_ID, 1));
+      expect(await first.status()).toMatchObject({ nodeId: FIRST_ID });
+      await replica.stop();
+      await replica.start();
 
-    const other = await replica.connect();
-    const refusal = `keeps the node ${FIRST_ID} as alice, and this database belongs to ${OTHER_ID}`;
-    await expect(other.report({ nodeId: OTHER_ID, version: 900 })).rejects.toThrow(refusal);
-    await expect(other.upload(writeDatabase(replica.folder, OTHER_ID, 900))).rejects.toThrow(refusal);
-    expect(await other.status()).not.toHaveProperty('newerVersion');
-    expect(await other.newest()).toBe(1);
-    expect(await other.upload(writeDatabase(replica.folder, FIRST_ID, 900))).toBe(900);
-  });
+      const other = await replica.connect();
+      const refusal = `keeps the node ${FIRST_ID} as alice, and this database belongs to ${OTHER_ID}`;
+      await expect(other.report({ nodeId: OTHER_ID, version: 900 })).rejects.toThrow(refusal);
+      await expect(other.upload(writeDatabase(replica.folder, OTHER_ID, 900))).rejects.toThrow(refusal);
+      expect(await other.status()).not.toHaveProperty('newerVersion');
+      expect(await other.newest()).toBe(1);
+      expect(await other.upload(writeDatabase(replica.folder, FIRST_ID, 900))).toBe(900);
+    },
+  );
 
-  test('and the higher lease of another node does not shut it out', async () => {
+  test('another node’s higher lease does not lock the owner out', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));

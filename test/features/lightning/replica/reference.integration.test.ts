@@ -27,7 +27,7 @@ function statesIn(bytes: Buffer, folder: string): unknown[] {
 }
 
 describe('a node with the reference plugin', () => {
-  test('is kept, and after a crash its plugin may not rewind: the node goes on from a restore', async () => {
+  test('is replicated, and after a crash is restored instead of rewound', async () => {
     await using here = await withReference();
     const first = new ReferencePlugin(here.port);
     expect(await first.metadata()).toEqual([0, 0]);
@@ -79,7 +79,7 @@ describe('a node with the reference plugin', () => {
     await Promise.all([plugin.end(), again.end()]);
   });
 
-  test('is cut off while another one lives, and for good after a restore', async () => {
+  test('is disconnected while another node is live, and permanently after a restore', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     await plugin.change(toyWrites(1)[0] ?? addsChannel(1));
@@ -90,7 +90,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('has nothing restored that only its spool may have, from the time before it had this plugin', async () => {
+  test('is not restored if changes from before this plugin may exist only in its spool', async () => {
     await using here = await withReference();
     const before = await here.replica.connect();
     for (const write of toyWrites(3)) await before.append(write);

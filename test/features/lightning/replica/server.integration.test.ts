@@ -32,7 +32,7 @@ describe('a replica', () => {
     expect(await (await replica.connect({ node: 'bob' })).newest()).toBe(1);
   });
 
-  test('takes a write again, and refuses older ones and gaps', async () => {
+  test('accepts a repeated write, and refuses older ones and gaps', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     await expect(alice.append(write(5))).rejects.toThrow(/without the plugin: it sends version 5, and nothing/);
@@ -44,7 +44,7 @@ describe('a replica', () => {
     expect(await alice.status()).toMatchObject({ node: 'alice', lease: 1, version: 4, connected: true });
   });
 
-  test('lets only the key of the node write, and is only believed with its own', async () => {
+  test('lets only the node’s key write, and is trusted only with its own key', async () => {
     await using replica = await ReplicaFixture.start();
     await expect(replica.connect({ key: generatePrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ node: 'carol' })).rejects.toMatchObject({ name: 'WriteRefused' });

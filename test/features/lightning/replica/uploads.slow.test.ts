@@ -63,8 +63,8 @@ beforeAll(() => {
   }
 });
 
-describe('a database that is given to a replica', () => {
-  test('is taken if it is the newest state, also after a VACUUM', async () => {
+describe('a database uploaded to a replica', () => {
+  test('is accepted if it is the newest state, even after a VACUUM', async () => {
     await using here = await withWrites();
     const file = fileOf('vacuumed');
     copyFileSync(fileOf(NEWEST), file);
@@ -116,13 +116,13 @@ describe('a database that is given to a replica', () => {
     expect(database.prepare('SELECT count(*) AS count FROM htlcs').get()).toEqual({ count: 1 });
   });
 
-  test('is taken if it is newer: lightningd ran without the plugin', async () => {
+  test('is accepted if it is newer, because lightningd ran without the plugin', async () => {
     await using here = await withWrites(NEWEST - 1);
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);
     expect(await here.alice.newest()).toBe(NEWEST);
   });
 
-  test('is taken if the log leads to no database that it could be compared with', async () => {
+  test('is accepted if the log yields no database to compare it with', async () => {
     await using here = await withWrites(NEWEST - 1);
     await here.alice.append({ version: NEWEST, statements: ['INSERT INTO nothing VALUES (1)'] });
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);

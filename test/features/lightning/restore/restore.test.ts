@@ -15,7 +15,7 @@ import {
   takeOverAndRestoreNewestDatabase,
 } from '../../../../src/features/lightning/restore/restore.ts';
 
-describe('what may be restored', () => {
+describe('the state that may be restored', () => {
   const anywhere = fc.oneof(
     fc.record({ newest: fc.option(fc.integer({ min: 0, max: 5 }), { nil: undefined }) }),
     fc.constant({ away: 'it burns' }),
@@ -26,7 +26,7 @@ describe('what may be restored', () => {
     fc.constant({ away: 'it burns' }),
   );
 
-  test('is never older than what any place has acknowledged', () => {
+  test('is never older than any acknowledged write', () => {
     const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
     fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
@@ -58,7 +58,7 @@ describe('what may be restored', () => {
     });
   });
 
-  test('is right after the version has begun again at 0', () => {
+  test('is correct after the version wraps around to 0', () => {
     const reports = (replica: number, vault: number): SourceReport[] => [
       { place: 'replica', newest: replica },
       { place: 'vault', newest: vault },
@@ -68,7 +68,7 @@ describe('what may be restored', () => {
   });
 });
 
-describe('a restore that is cut off', () => {
+describe('an interrupted restore', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-cut-off-'));

@@ -11,7 +11,7 @@ import { ReplicaFixture } from '../replica/fixture.ts';
 
 const STORED = 4;
 
-describe('a restore of a node that could go on without its replica', () => {
+describe('a restore of a node that was allowed to run without its replica', () => {
   let folder: string;
   let old: string;
   let replica: ReplicaFixture;
@@ -59,7 +59,7 @@ describe('a restore of a node that could go on without its replica', () => {
     expect(existsSync(to())).toBe(false);
   });
 
-  test('has what only the spool had, and can be repeated with it', async () => {
+  test('includes changes that only the spool had, and can be repeated', async () => {
     spool(STORED + 1, STORED + 2);
     bringSpool();
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 2 });
@@ -68,7 +68,7 @@ describe('a restore of a node that could go on without its replica', () => {
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 3 });
   });
 
-  test('takes a spool that has what the replica knows to lack, and none that ends before it', async () => {
+  test('accepts a spool that has the replica’s missing changes, and refuses one that ends earlier', async () => {
     await (await replica.connect({ lease: 0 })).report({ version: STORED + 2 });
     spool(STORED + 1);
     bringSpool();

@@ -110,7 +110,7 @@ async function versionIn(vault: MemoryVault, base: number): Promise<number> {
 }
 
 describe('the entries in a vault', () => {
-  test('are read again on a schedule: the new ones, and in 30 checks every other', async () => {
+  test('entries are re-read on a schedule: new ones at once, and all others within 30 checks', async () => {
     using shipped = new Shipped();
     await shipped.write(1, 40);
     const key = (n: number) => getLightningKey('alice', n);
@@ -127,7 +127,7 @@ describe('the entries in a vault', () => {
   test.each([
     ['damaged', /alice\/00000003.entry cannot be trusted/],
     ['missing', /entry 3 is missing/],
-  ])('that are %s are named, and the whole state is shipped again', async (what, message) => {
+  ])('entries that are %s are reported, and the whole state is uploaded again', async (what, message) => {
     using shipped = new Shipped();
     await shipped.write(1, 5);
     const key = getLightningKey('alice', 3);
@@ -149,7 +149,7 @@ describe('the entries in a vault', () => {
     ['its payload has changed', 5, (bytes: Uint8Array) => bytes.subarray(0, -1)],
     ['its signature is wrong', 5, (bytes: Uint8Array) => Buffer.from(bytes).fill('1', 19, 20)],
     ['its format is invalid', 1, () => new Uint8Array()],
-  ])('lead on after a restart if the newest is damaged: %s', async (message, last, damage) => {
+  ])('uploads continue after a restart if the newest entry is damaged: %s', async (message, last, damage) => {
     using shipped = new Shipped();
     await shipped.write(1, last);
     const key = getLightningKey('alice', last);

@@ -19,7 +19,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 (RECORDINGS === undefined ? describe.skip : describe)('recordings of lightningd (LEDGERHOLD_FIXTURES)', () => {
-  test.each(['c-A', 'd-B'])('%s: the vault leads to the real database, with every rowid', async (name) => {
+  test.each(['c-A', 'd-B'])('%s: the vault rebuilds the real database, with every rowid', async (name) => {
     const { identity, recipient } = await generateAgeIdentity();
     await generateSigningKeyFile(join(folder, 'key.pem'));
     const signer = await createKeyFileSigner(join(folder, 'key.pem'));
@@ -47,7 +47,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
     expect(contentOf(to)).toEqual(contentOf(recordedDatabase(name, join(folder, 'real.sqlite3'))));
   });
 
-  test('a vault that the node waits for leads to the real database on a new machine', async () => {
+  test('a synchronous vault rebuilds the real database on a new machine', async () => {
     await using machines = await MachinesFixture.in(folder, new MemoryVault());
     const old = await machines.start('old');
     for (const write of committedWrites('d-B')) await old.append(write);

@@ -55,8 +55,8 @@ async function statesAt(replica: Replica, name: string): Promise<unknown[]> {
 const states = (from: number, to: number): string[] =>
   Array.from({ length: to - from + 1 }, (_, at) => `it's; -- state\n${from + at}`);
 
-describe('a vault that the node waits for', () => {
-  test('has every answered write, and shuts the old machine out once it was restored', async () => {
+describe('a vault that the node writes to synchronously', () => {
+  test('has every acknowledged write, and locks the old machine out after a restore', async () => {
     const old = await machines.start('old');
     for (const write of toyWrites(5)) await old.append(write);
     const fresh = await machines.restore('new');
@@ -77,7 +77,7 @@ describe('a vault that the node waits for', () => {
     expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
-  test('lets no node go on alone: a restore would not know of its spool', async () => {
+  test('allows no spooling, since a restore would not know of the spool', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
       name: 'WriteRefused',
@@ -86,7 +86,7 @@ describe('a vault that the node waits for', () => {
   });
 
   test.each(['before', 'after'] as const)(
-    'that fails %s it has a write answers none, and misses none',
+    'a vault that fails %s storing a write acknowledges none, and loses none',
     async (when) => {
       const old = await machines.start('old');
       for (const write of toyWrites(3)) await old.append(write);
@@ -103,7 +103,7 @@ describe('a vault that the node waits for', () => {
     },
   );
 
-  test('gives the newest state after a snapshot, and while only a piece of one is shipped', async () => {
+  test('restores the newest state after a snapshot, and while one is partly uploaded', async () => {
     const first = await machines.start('old', { compactAt: 2_000 });
     for (const write of toyWrites(12)) await first.append(write);
     while ((await first.status()).compactedAt === undefined) await sleep(10);
@@ -123,7 +123,7 @@ describe('a vault that the node waits for', () => {
     expect(machines.warnings).toEqual([]);
   });
 
-  test('takes a database that exists, and goes on after it', async () => {
+  test('accepts an existing database, and continues from it', async () => {
     const old = await machines.start('old');
     const file = join(folder, 'own.sqlite3');
     const database = new DatabaseSync(file);
@@ -136,7 +136,7 @@ describe('a vault that the node waits for', () => {
     await expect(fresh.upload(file)).rejects.toMatchObject({ name: 'WriteRefused' });
   });
 
-  test('learns of a gap, and gives no new machine the older state until a snapshot', async () => {
+  test('after a gap, refuses to restore the older state on a new machine until a snapshot', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await expect(first.append(addsChannel(8))).rejects.toThrow('without the plugin');
@@ -155,14 +155,14 @@ describe('a vault that the node waits for', () => {
     expect(await statesAt(await machines.restore('new'), 'restored')).toEqual(states(2, 8));
   });
 
-  test('gives nothing to a machine that has no identity, or if the node never waited for it', async () => {
+  test('restores nothing without a decryption key, or if the node never wrote to it synchronously', async () => {
     await expect(machines.restore('new')).rejects.toMatchObject({ name: 'NothingToRecover' });
     const old = await machines.start('old');
     await old.append(toyWrites(1)[0] ?? addsChannel(1));
     await expect(machines.start('new')).rejects.toMatchObject({ remedy: expect.stringContaining('--identity') });
   });
 
-  test('is not begun anew if it is empty after a restart, until the operator gives it up', async () => {
+  test('is not reset if it is empty after a restart, until the operator abandons it', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await machines.stop('old');

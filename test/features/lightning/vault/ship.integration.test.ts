@@ -94,7 +94,7 @@ describe('a vault beside a replica', () => {
     expect(await statesIn(vault)).toEqual(writes.slice(1).map(({ version }) => `it's; -- state\n${version}`));
   });
 
-  test('has nothing in clear, and notices every byte that changes', async () => {
+  test('stores nothing unencrypted, and detects any changed byte', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     const alice = await replica.connect();

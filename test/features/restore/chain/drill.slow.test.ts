@@ -99,7 +99,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(await readdir(dir)).toEqual([]);
   });
 
-  test('comes back by hand: the plan’s commands, one after the other, end with the same chain', async () => {
+  test('the plan’s commands, run by hand, restore the same chain', async () => {
     const cwd = folder.path;
     await writeFile(join(cwd, 'public-key.pem'), keys.publicKey);
     const flags = ['--vault', fileURLToPath(packed.url), '--public-key', 'public-key.pem', '--genesis', 'genesis.json'];
@@ -125,7 +125,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     await node.stop();
   });
 
-  test('comes back by restore apply, into a data directory that the client opens again', async () => {
+  test('restore apply creates a data directory that the client can open', async () => {
     const cwd = folder.path;
     const flags = ['--to', 'applied', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'];
     const { exit, json } = await runCli(['restore', 'apply', 'plan.json', ...flags, '--json'], { cwd });
@@ -161,7 +161,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 });
 
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
-  test('is agreed on by all of them, exported, and restored to the same head and state root', async () => {
+  test('all nodes agree on the chain, which is exported and restored to the same head and state root', async () => {
     await using folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
     const network = await startClique(binary, folder.path);

@@ -30,7 +30,7 @@ beforeAll(async () => {
   await runner.run(toSlot(NOW));
 });
 
-test('no object is requested twice, and the runs are read side by side', async () => {
+test('no object is requested twice, and the runs are read in parallel', async () => {
   const vault = original.copy();
   const get = jest.spyOn(vault, 'get');
   const stat = jest.spyOn(vault, 'stat');
@@ -64,7 +64,7 @@ test('damage in a later run refuses an earlier one too', async () => {
   await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);
 });
 
-test('a manifest of a newer release is refused, and is only a doubt for the runs before it', async () => {
+test('a newer release’s manifest is refused, and only makes earlier runs uncertain', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 12), toCanonicalBytes({ format: 'ledgerhold/chain-manifest/2' }));
   await expect(read(vault)).rejects.toThrow(UnknownFormat);

@@ -41,7 +41,7 @@ const detached = (volume?: object) =>
   commands(['participant'], volume).flatMap((run) => /detach-volume --volume-id (\S+)/.exec(run)?.[1] ?? [])[0];
 
 test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
-  'no volume is replaced before the snapshots of all were seen: %j',
+  'no volume is replaced before all snapshots were checked: %j',
   (components) => {
     const runs = commands(components).filter((run) => !run.startsWith('#'));
     const isLook = (run: string) => /^get |get volumesnapshot |wait snapshot-completed/.test(run);
@@ -50,7 +50,7 @@ test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
   },
 );
 
-test('the volume in use is detached, also if a restore has replaced the captured one', () => {
+test('the volume in use is detached, even if a restore has replaced the backed-up one', () => {
   expect(detached({ ebs: 'vol-0000000b', region })).toBe('vol-0000000b');
 });
 

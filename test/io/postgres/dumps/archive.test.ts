@@ -78,7 +78,7 @@ describe('a custom-format dump', () => {
     (['none', 'gzip', 'zstd'] as const).map((how) => [minor, how]),
   );
   test.each(versions.filter(([minor, how]) => how !== 'zstd' || Number(minor) >= 15) as [number, 'none'][])(
-    'of archive version 1.%i, compressed by %s, is read from head to end',
+    'archive version 1.%i, compressed by %s, is read to the end',
     async (minor, compression) => {
       const bytes = writeArchive({ ...shelf, minor, compression });
       const { summary, facts } = await read(bytes);
@@ -94,7 +94,7 @@ describe('a custom-format dump', () => {
     },
   );
 
-  test.each(['none', 'gzip'] as const)('is understood however its bytes are cut (%s)', async (compression) => {
+  test.each(['none', 'gzip'] as const)('is parsed however its bytes are split (%s)', async (compression) => {
     const bytes = writeArchive({ ...shelf, compression });
     for (const size of [1, 2, 3, 7, 64]) expect((await read(bytes, questions, size)).facts).toEqual(answers);
   });
@@ -113,20 +113,20 @@ describe('a custom-format dump', () => {
     await expect(read(Buffer.concat([bytes, again ?? bytes]))).rejects.toThrow(DumpDamaged);
   });
 
-  test('is damaged if a block comes twice, or belongs to nothing', async () => {
+  test('is damaged if a block appears twice, or belongs to no entry', async () => {
     const bytes = writeArchive({ ...shelf, entries: shelf.entries.slice(0, 6) });
     const block = bytes.subarray(bytes.lastIndexOf(Buffer.from([1, 0, 6, 0, 0, 0])));
     await expect(read(Buffer.concat([bytes, block]), [])).rejects.toThrow(/entry 6, which is unknown or came before/);
   });
 
-  test('whose compressed rows are not what was compressed is damaged', async () => {
+  test('is damaged if its compressed rows are corrupt', async () => {
     const bytes = writeArchive({ ...shelf, compression: 'gzip' });
     const at = bytes.lastIndexOf(Buffer.from([1, 0, 6, 0, 0, 0])) + 6 + 5 + 9;
     bytes[at] = (bytes[at] ?? 0) ^ 0xff;
     await expect(read(bytes)).rejects.toThrow(DumpDamaged);
   });
 
-  test('whose rows have no end is damaged, if anybody asks for them', async () => {
+  test('is damaged if requested rows have no end marker', async () => {
     const entries = shelf.entries.map((entry) =>
       entry.tag === 'box' && entry.rows ? { ...entry, rows: ['1\ta\t2\n'] } : entry,
     );
@@ -142,13 +142,13 @@ describe('a custom-format dump', () => {
     await expect(read(writeArchive(archive))).rejects.toThrow(UnsupportedDump);
   });
 
-  test('compressed by lz4 is walked to its end all the same', async () => {
+  test('an lz4-compressed dump is still scanned to its end', async () => {
     const bytes = writeArchive({ ...shelf, minor: 15, compression: 'lz4' });
     expect((await read(bytes, [])).summary.bytes).toBe(bytes.length);
     await expect(read(bytes.subarray(0, -1), [])).rejects.toThrow(DumpDamaged);
   });
 
-  test('that left out the rows that were asked for is unknown', async () => {
+  test('a dump without the requested rows is unknown', async () => {
     const entries = shelf.entries.filter(({ kind }) => kind !== 'TABLE DATA');
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(UnsupportedDump);
   });
@@ -173,7 +173,7 @@ describe('a custom-format dump', () => {
     expect(facts).toEqual({ box: [{ schema: 'app', status: 'no-such-column', column: 'colour' }] });
   });
 
-  test('with more rows than a question may have says so, and keeps no more of them', async () => {
+  test('too many rows for a query are reported, and not kept', async () => {
     const rows = Array.from({ length: FACT_ROWS_LIMIT + 1 }, (_, id) => `${id}\tx\t${id}\n`);
     const archive = (count: number) => {
       const kept = [...rows.slice(0, count), '\\.\n'];

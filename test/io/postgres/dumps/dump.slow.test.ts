@@ -115,7 +115,7 @@ describeWithPostgres('a dump', () => {
     ['over TCP', () => ({ url: asReader() })],
     ['behind a command', () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` })],
   ])('%s', (_, source) => {
-    test('holds exactly the state that its positions were read in, whatever is written meanwhile', async () => {
+    test('contains exactly the state in which its positions were read, despite concurrent writes', async () => {
       const vault = newVault();
       const { identity, recipient } = await generateAgeIdentity();
       const asked: unknown[] = [];
@@ -146,7 +146,7 @@ describeWithPostgres('a dump', () => {
       expect(await openSessions()).toBe(0);
     });
 
-    test('puts its password on no command line and under no name of a file', async () => {
+    test('never puts the password on a command line or in a named file', async () => {
       const seen: string[] = [];
       let looks = 0;
       const look = async () => {
@@ -157,25 +157,25 @@ describeWithPostgres('a dump', () => {
       expect(seen.join('\n')).not.toContain(SENTINEL.slice(0, 12));
     });
 
-    test('by a wrong password is refused as a wrong password', async () => {
+    test('a wrong password is reported as such', async () => {
       const url = source().url.replace(encodeURIComponent(SENTINEL), 'wrong-Sentinel');
       const error = await failing({ ...source(), url });
       expect(error).toMatchObject({ name: 'WrongPassword', kind: 'usage' });
       expect(wholeText(error)).not.toContain('wrong-Sentinel');
     });
 
-    test('of a database that does not exist says so', async () => {
+    test('a missing database is reported as such', async () => {
       const error = await failing({ ...source(), url: source().url.replace('/shop', '/shopp') });
       expect(error).toMatchObject({ name: 'NoSuchDatabase', kind: 'usage' });
       expect(error.message).toContain('shopp');
     });
 
-    test('from a server that is down fails as somebody else’s failure', async () => {
+    test('a server that is down is an external failure', async () => {
       const url = source().url.replace(`:${server.port}/`, ':1/');
       expect(await failing({ ...source(), url })).toMatchObject({ name: 'DatabaseUnavailable', kind: 'external' });
     });
 
-    test('by a user who may not read everything is refused', async () => {
+    test('a user who cannot read everything is refused', async () => {
       const url = server.url('shop', 'nobody_special').replace(server.password, 'secret-of-nobody');
       const error = await failing({ ...source(), url });
       expect(error).toMatchObject({ name: 'DatabaseNotReadable', kind: 'external' });
@@ -183,7 +183,7 @@ describeWithPostgres('a dump', () => {
   });
 
   const untouched = 'case "$1" in --version) exec "$REAL/pg_dump" "$@";; esac';
-  test('whose pg_dump is killed half way is not stored', async () => {
+  test('a dump is not stored if pg_dump is killed halfway', async () => {
     let killed = 0;
     const look = async () => {
       if (killed === 0) killed = await killDumper();
@@ -194,12 +194,12 @@ describeWithPostgres('a dump', () => {
     expect(error.message).toContain('SIGKILL');
   });
 
-  test('whose stream is cut is not stored, though pg_dump ends well', async () => {
+  test('a truncated dump is not stored, even if pg_dump succeeds', async () => {
     const tools = await standIn(`${untouched}\n"$REAL/pg_dump" "$@" | head -c 1000000\nexit 0`);
     expect(await failing({ url: asReader(), tools })).toMatchObject({ name: 'DumpCutShort', kind: 'external' });
   });
 
-  test('in a later archive version is stored unread, with a warning', async () => {
+  test('a newer archive version is stored unparsed, with a warning', async () => {
     const tools = await standIn(`${untouched}\nprintf 'PGDMP\\001\\021'; "$REAL/pg_dump" "$@" | tail -c +8`);
     const { notes, artifacts } = await dumpDatabase({ url: asReader(), tools }, optionsFor(newVault()));
     expect(artifacts[0]?.plain.size).toBeGreaterThan(20_000_000);
@@ -208,14 +208,14 @@ describeWithPostgres('a dump', () => {
     ]);
   });
 
-  test('that pg_dump ends badly after its last byte is not stored', async () => {
+  test('a dump is not stored if pg_dump fails after its last byte', async () => {
     const tools = await standIn(`${untouched}\n"$REAL/pg_dump" "$@"\necho 'no luck with ${SENTINEL}' >&2; exit 3`);
     const error = await failing({ url: asReader(), tools });
     expect(error).toMatchObject({ name: 'PostgresToolFailed' });
     expect(error.message).toMatch(/exited with status 3: no luck with …/);
   });
 
-  test('from a server newer than pg_dump is refused by name, before pg_dump is run', async () => {
+  test('a server newer than pg_dump is refused before pg_dump runs', async () => {
     const tools = await standIn(`case "$1" in --version) echo 'pg_dump (PostgreSQL) 14.9';; *) touch "$0.ran";; esac`);
     expect(await failing({ url: asReader(), tools })).toMatchObject({ name: 'ToolOlderThanServer', kind: 'usage' });
     expect(await readdir(tools)).toEqual(['pg_dump']);
@@ -229,7 +229,7 @@ describeWithPostgres('a dump', () => {
     expect(await failing({ url: asReader(), ...more })).toMatchObject({ name });
   });
 
-  test('with a root certificate in ~, which an address does not expand, says so', async () => {
+  test('a root certificate path with ~ is reported, since it is not expanded', async () => {
     const url = `${asReader()}?sslmode=verify-full&sslrootcert=~/root.crt`;
     expect(await failing({ url })).toMatchObject({
       name: 'BadPostgresSource',
@@ -237,7 +237,7 @@ describeWithPostgres('a dump', () => {
     });
   });
 
-  test('ends at once when it is given up, and nothing of it goes on', async () => {
+  test('an abort ends the dump at once, and leaves nothing running', async () => {
     const abort = new AbortController();
     const reason = new Error('given up');
     const error = await failing(
@@ -248,7 +248,7 @@ describeWithPostgres('a dump', () => {
     expect((await commandLines()).filter(isOurDump)).toEqual([]);
   });
 
-  test('that cannot be stored, or whose positions cannot be read, fails by that', async () => {
+  test('a failure to store the dump or read its positions is passed on', async () => {
     const full = new Error('disk full');
     const store: DumpOptions['store'] = async (dump) => {
       for await (const bytes of dump) if (bytes.length > 0) throw full;

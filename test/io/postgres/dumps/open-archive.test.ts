@@ -45,7 +45,7 @@ describe('an opened archive', () => {
       await expect(readBlocks(whole.subarray(0, length), 200)).rejects.toMatchObject({ name: 'DumpDamaged' });
   });
 
-  test('lets go of its source, also if nobody reads on', async () => {
+  test('releases its source even if reading stops early', async () => {
     let open = true;
     const source = async function* () {
       try {

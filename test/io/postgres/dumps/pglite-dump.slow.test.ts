@@ -6,7 +6,7 @@ import { dumpPglite, PLAIN_DUMP } from '../../../../src/io/postgres/dumps/pglite
 import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
 import { collect, splitIntoChunks } from '../../../support/bytes.ts';
 
-describe('a dump of a PostgreSQL in this process', () => {
+describe('a dump of an in-process PostgreSQL', () => {
   let database: PGlite;
   beforeAll(async () => {
     database = await PGlite.create();
@@ -18,7 +18,7 @@ describe('a dump of a PostgreSQL in this process', () => {
   });
   afterAll(() => database.close());
 
-  test('is whole, and its positions are read from itself', async () => {
+  test('is complete, and its positions are read from the dump', async () => {
     await database.exec('SET search_path TO own, public');
     let stored: Buffer = Buffer.alloc(0);
     let facts: Facts = {};

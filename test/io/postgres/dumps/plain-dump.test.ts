@@ -92,7 +92,7 @@ describe('a plain SQL dump', () => {
     }
   });
 
-  test('ends the rows that nobody needs at their last line, in pieces of any size', async () => {
+  test('skips unneeded rows up to their last line, in chunks of any size', async () => {
     const tricky = COPY.replace('one', '\\\\.').replace('\\.\n', 'x\\.\n\\.x\n\\.\n');
     const all = HEAD + tricky + TAIL;
     for (let size = 1; size < 12; size += 1) {

@@ -27,7 +27,7 @@ describe('a plain dump for the vault', () => {
     return convertFile(join(folder, 'dump'));
   }
 
-  test('loses psql’s commands and what --clean drops, and keeps what only looks like them', async () => {
+  test('drops psql commands and --clean statements, and keeps data that only resembles them', async () => {
     const comment = "COMMENT ON TABLE public.t IS 'it''s\n\\connect other\n';\n";
     const body = `${TABLE}${header('TABLE t', 'COMMENT')}${comment}${ROWS}`;
     const bytes = await convert(dump(body, 'DROP DATABASE ledger;\n'));

@@ -64,7 +64,7 @@ describe('PostgreSQL from conda-forge', () => {
   };
   const kept = (cache: string) => readdir(join(root, cache, 'postgres'));
 
-  test('is unpacked into the cache, whole, and fetched once', async () => {
+  test('is downloaded once, and unpacked completely into the cache', async () => {
     const folder = join(root, 'good/postgres/server-16.2');
     const good = options('good');
     expect(await installPostgresUnlessCached(offer, good)).toEqual({ folder, kept: false });
@@ -85,7 +85,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(strings).toEqual([`${folder}/share/zoneinfo`, `--a=${folder} --b=${folder}/lib`, 'the end']);
   });
 
-  test('is the same for two who fetch it at once', async () => {
+  test('two concurrent downloads give the same result', async () => {
     const both = options('both');
     const [one, other] = await Promise.all([
       installPostgresUnlessCached(offer, both),
@@ -96,7 +96,7 @@ describe('PostgreSQL from conda-forge', () => {
     await access(join(one.folder, 'bin/postgres'));
   });
 
-  test('comes by the proxy', async () => {
+  test('is downloaded through the proxy', async () => {
     await using proxy = await startForwardProxy();
     configureProxyFromEnv({ HTTP_PROXY: `http://127.0.0.1:${proxy.port}` });
     // Nobody listens there but by way of the proxy.
@@ -105,7 +105,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(proxy.asked).toEqual([`GET ${outside}/t/token/conda-forge/${PATH}`, `GET ${outside}/store/1?signed`]);
   });
 
-  test('of other bytes than those that are known is refused, and nothing of it is kept', async () => {
+  test('a download with the wrong checksum is refused, and nothing is kept', async () => {
     const packages = offer.packages.map((each) => ({ ...each, sha256: sha256(Buffer.from('others')) }));
     await expect(installPostgresUnlessCached({ ...offer, packages }, options('changed'))).rejects.toMatchObject({
       name: 'PostgresPackageChanged',
@@ -135,7 +135,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(await kept('slow')).toEqual([]);
   });
 
-  test('is known by version, with programs and library of one', () => {
+  test('each pinned version has matching programs and library', () => {
     for (const major of [14, 15, 16, 17, 18]) {
       const names = CONDA_PACKAGES.filter(({ path, majors }) => path.startsWith('linux-64/') && majors.includes(major));
       const versions = names.flatMap(({ path }) => /\/(?:postgresql|libpq)-([\d.]+)-/.exec(path)?.[1] ?? []);

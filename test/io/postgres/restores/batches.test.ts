@@ -18,7 +18,7 @@ async function split(text: string, chunkBytes: number, batchBytes: number, findE
 const sizes = [fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 200 })] as const;
 
 describe('batches', () => {
-  test('of COPY have whole rows, all of them, and no end marker', async () => {
+  test('COPY batches have all rows, whole, without an end marker', async () => {
     const row = fc.array(fc.constantFrom('a', '\t', '\\\\', '\\\\.', '.', 'ä'), { maxLength: 80 });
     await fc.assert(
       fc.asyncProperty(fc.array(row), ...sizes, async (rows, chunkBytes, batchBytes) => {
@@ -31,11 +31,11 @@ describe('batches', () => {
     );
   });
 
-  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('of COPY are damaged if they end with %j', (end) => {
+  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('COPY batches are damaged if they end with %j', (end) => {
     expect(() => removeEndMarker(Buffer.from(end), 'box')).toThrow('the rows of box are incomplete');
   });
 
-  test('of INSERT have whole statements, whatever their values and names contain', async () => {
+  test('INSERT batches have whole statements, whatever their values and names contain', async () => {
     const text = fc.array(fc.constantFrom('a', ';', ';\n', "'", '"', '\\'), { maxLength: 30 }).map((t) => t.join(''));
     const statement = fc
       .tuple(text, text)

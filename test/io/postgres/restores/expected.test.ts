@@ -52,7 +52,7 @@ describe('what a restore will leave out', () => {
     entry(7, 'PUBLICATION', 'all', { sql: 'CREATE PUBLICATION "all" FOR ALL TABLES;' }),
   ];
 
-  test('is what only a superuser may make, what is not installed, and what needs these', () => {
+  test('omits superuser-only objects, missing extensions, and what depends on them', () => {
     const { leftOut, missing } = predictOmissions(entries, none, facts(false));
     expect(leftOut.map(({ what, why }) => `${what}: ${why}`)).toEqual([
       'EXTENSION postgis: only a superuser may create it',
@@ -66,14 +66,14 @@ describe('what a restore will leave out', () => {
     ]);
   });
 
-  test('is no longer left out but refused where rows need it, with the first cause', () => {
+  test('an object that rows need is refused instead of omitted, with the first cause', () => {
     const table = entry(8, 'TABLE', 'places', { needs: [2] });
     const rows = entry(9, 'TABLE DATA', 'places', { needs: [8], section: 'rows', hasData: true });
     const { missing } = predictOmissions([...entries, table, rows], none, facts(false));
     expect(missing).toMatchObject([{ what: 'TABLE DATA places', make: 'CREATE EXTENSION postgis;' }]);
   });
 
-  test('says which roles are not there; a superuser needs those that own something', () => {
+  test('lists missing roles; a superuser needs those that own something', () => {
     const all = [
       entry(1, 'TABLE', 'a', { owner: 'absent' }),
       entry(2, 'ACL', 'TABLE a', { section: 'none', sql: 'GRANT SELECT ON TABLE a TO "the auditor";\n', needs: [1] }),
@@ -91,7 +91,7 @@ describe('what a restore will leave out', () => {
     expect(lines).toEqual({ leftOut: [], missing: [] });
   });
 
-  test('lists SQL that makes an object as it was, after the roles that it names', () => {
+  test('lists SQL that recreates an object, after the roles that it needs', () => {
     const policy = 'CREATE POLICY few ON public.a FOR SELECT TO node, "the auditor" USING ((id < 5));';
     const aside = { schema: 'public', needs: [2], section: 'none' } as const;
     const all = [
@@ -132,7 +132,7 @@ COMMENT ON VIEW map IS 'x';`,
     expect(predictOmissions([defaults], replaced, facts(true)).leftOut).toEqual([]);
   });
 
-  test('says whose things an ordinary user cannot give back, and makes nobody a superuser', () => {
+  test('says whose objects an ordinary user cannot reassign, and makes nobody a superuser', () => {
     const all = [entry(1, 'TABLE', 'a', { owner: 'ledger' }), entry(2, 'VIEW', 'b', { owner: 'postgres' })];
     const { leftOut } = predictOmissions(all, none, facts(false, ['node', 'ledger', 'postgres']));
     expect(leftOut.map(({ what, make }) => `${what}: ${make}`)).toEqual([
@@ -147,14 +147,14 @@ COMMENT ON VIEW map IS 'x';`,
   });
 });
 
-describe('what a plan foresees by a receipt', () => {
+describe('what a plan predicts from a receipt', () => {
   const notes = {
     database: `CREATE DATABASE "app" OWNER "node" TEMPLATE template0 ENCODING = 'UTF8' LC_COLLATE = 'C' ICU_LOCALE = 'en-US' TABLESPACE = "fast" LOCALE_PROVIDER = icu;`,
     roles: 'CREATE ROLE auditor;\nCREATE ROLE node LOGIN;',
     superuser: 'CREATE EXTENSION pg_stat_statements;',
   };
 
-  test('is what to run before, and what to make afterwards', () => {
+  test('lists what to run before the restore, and what to create afterwards', () => {
     const lines = listManualRestoreSteps(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
     expect(lines.map(({ when, what }) => `${when}: ${what}`)).toEqual([
       'before: the permission CREATEDB',
@@ -167,7 +167,7 @@ describe('what a plan foresees by a receipt', () => {
     expect(lines[3]?.make).toContain('GRANT CREATE ON TABLESPACE "fast" TO "node";');
   });
 
-  test('is what a missing role had beside its name, and what no dump holds, whoever restores', () => {
+  test('lists a missing role’s attributes, and what no dump contains', () => {
     const roles = [
       'CREATE ROLE app LOGIN;',
       'CREATE ROLE node LOGIN;',
@@ -187,7 +187,7 @@ describe('what a plan foresees by a receipt', () => {
     expect(lines.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
   });
 
-  test('names every role where the server does not answer, and nothing by an older receipt', () => {
+  test('lists every role if the server does not answer, and nothing for an older receipt', () => {
     expect(listManualRestoreSteps(notes, undefined, 'app').map(({ what }) => what)).toEqual([
       'the role auditor',
       'the role node',

@@ -86,7 +86,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     isolated.restore(name, CUSTOM_DUMP, () => splitIntoChunks(dump, 9999), options);
 
   test.each(Object.entries(BROKEN))(
-    'comes back with all rows, and fails a restore test: %s',
+    'is restored with all rows, and fails a restore test: %s',
     async (name, [sql, what]) => {
       const dump = await dumpNewDatabase(name, sql);
       const leftOut = await restore(`${name}_copy`, dump);
@@ -184,7 +184,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     }
   });
 
-  test('cannot run a command of psql behind `via`', async () => {
+  test('cannot run a psql meta-command through `via`', async () => {
     const source = { url: server.url('postgres'), via: `env "PATH=${server.tools}:/usr/bin:/bin"` };
     const session = await openSession(parseConnection(source), options);
     const help = execFileSync(join(server.tools, 'psql'), ['--help=commands']).toString();

@@ -10,7 +10,7 @@ import { connectPostgres } from '../../../support/sets/demo-network.ts';
 const SETTINGS = "SELECT name, setting FROM pg_settings WHERE name <> 'application_name'";
 const options = { environment: process.env };
 
-describeWithPgBouncer('before a pooler', () => {
+describeWithPgBouncer('behind a connection pooler', () => {
   let server: ThrowawayPostgres;
   beforeAll(async () => {
     server = await startThrowawayPostgres();
@@ -20,7 +20,7 @@ describeWithPgBouncer('before a pooler', () => {
   const behind = () => ({ via: `env PATH=${server.tools}:/usr/bin:/bin` });
 
   test.each(['transaction', 'statement', 'session'] as const)(
-    'in %s mode no session begins, and who gets its connection next finds it as it was',
+    'in %s mode no session starts, and the pooled connection is left unchanged',
     async (mode) => {
       const pooler = await startPgBouncer(server, mode);
       try {
@@ -39,7 +39,7 @@ describeWithPgBouncer('before a pooler', () => {
     },
   );
 
-  test('a role’s limits, made for the node’s short queries, do not hold for a session of ours', async () => {
+  test('a role’s timeouts for the node’s short queries do not apply to our sessions', async () => {
     const node = await connectPostgres(server.url('postgres'));
     const limits = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout'];
     for (const limit of limits) await node.query(`ALTER ROLE postgres SET ${limit} = '30s'`);
@@ -83,7 +83,7 @@ describeWithPgBouncer('before a pooler', () => {
     }
   });
 
-  test('a statement without an answer is given up', async () => {
+  test('a statement without an answer times out', async () => {
     const session = await openSession(parseConnection({ url: server.url('postgres') }), options, 0.001);
     await expect(session.run('SELECT pg_sleep(30)')).rejects.toMatchObject({
       name: 'DatabaseUnavailable',
@@ -92,7 +92,7 @@ describeWithPgBouncer('before a pooler', () => {
     await session.close();
   });
 
-  test('the server itself is none, over TCP, by its socket and behind a command', async () => {
+  test('a real server is not mistaken for a pooler, over TCP, a socket or a command', async () => {
     const socket = `postgres://postgres:${server.password}@/postgres?host=${server.socketDir}`;
     const url = server.url('postgres');
     for (const source of [{ url }, { url: socket.replace('@/', `@none:${server.port}/`) }, { url, ...behind() }]) {
@@ -103,7 +103,7 @@ describeWithPgBouncer('before a pooler', () => {
   });
 });
 
-describe('an address that is a pooler’s by its name', () => {
+describe('an address whose name shows a pooler', () => {
   test.each([
     ['RDS Proxy', 'node.proxy-abcdefghijkl.eu-central-1.rds.amazonaws.com'],
     ['Supavisor', 'aws-0-eu-central-1.pooler.supabase.com'],

@@ -20,7 +20,7 @@ import { connectPostgres } from '../../../support/sets/demo-network.ts';
 const run = promisify(execFile);
 const options = { environment: process.env };
 
-describeWithPostgres('questions to a database', () => {
+describeWithPostgres('queries for a database’s facts', () => {
   let server: ThrowawayPostgres;
   let client: Client;
   beforeAll(async () => {
@@ -105,7 +105,7 @@ describeWithPostgres('questions to a database', () => {
     amount: fc.option(fc.constantFrom('1.50', '1.500', 'NaN', '-0.001')),
   });
   type Row = typeof row extends fc.Arbitrary<infer T> ? T : never;
-  test('are answered by SQL exactly as by any dump of the same state, whatever the rows hold', async () => {
+  test('SQL gives the same answers as any dump of the same state', async () => {
     const queries = [
       { table: 'whole', columns: ['name', 'count', 'bytes', 'yes', 'amount'] },
       { table: 'by_name', columns: ['name'], max: 'count' },
@@ -134,7 +134,7 @@ describeWithPostgres('questions to a database', () => {
     await fc.assert(fc.asyncProperty(fc.array(row, { maxLength: 12 }), law), { numRuns: 6 });
   });
 
-  test('find a table in every schema, its partitions and its lack of a column, and neither views nor children', async () => {
+  test('find a table in every schema, with partitions and missing columns, but no views or child tables', async () => {
     await client.query(`
       CREATE SCHEMA one; CREATE SCHEMA two; CREATE SCHEMA views;
       CREATE TABLE one.log (id int, at bigint);
@@ -185,7 +185,7 @@ describeWithPostgres('questions to a database', () => {
     for (const answer of answers) expect(answer).toEqual(expected);
   });
 
-  test('for the largest value of each key hop through the index instead of reading every row', async () => {
+  test('the largest value per key is found through the index, without reading every row', async () => {
     await client.query(`
       CREATE TABLE events (idx int, ts bigint, PRIMARY KEY (idx, ts));
       INSERT INTO events SELECT i % 3, i FROM generate_series(1, 300000) i;
