@@ -143,8 +143,8 @@ export interface Failure {
  */
 export function createFailStates(scope: Construct, { Error: error, Cause: cause }: Refs<Failure>): IChainable {
   const asCaught = new Fail(scope, 'Failed', { errorPath: getJsonPath(error), causePath: getJsonPath(cause) });
-  const late = new Fail(scope, 'Too late', { error: 'StepTimedOut', cause: 'A step was late: look at the history.' });
-  return createYesNoChoiceBuilder(scope, 'Was it late?', buildEqualsCondition(error, 'States.Timeout'))(late, asCaught);
+  const late = new Fail(scope, 'TimedOut', { error: 'StepTimedOut', cause: 'A step was late: look at the history.' });
+  return createYesNoChoiceBuilder(scope, 'IsTimeout', buildEqualsCondition(error, 'States.Timeout'))(late, asCaught);
 }
 
 /** Builds a catcher for all errors, which stores the error at `ref` in the state. */

@@ -64,33 +64,33 @@ function createChainBackupStates(scope: Construct, steps: ChainSteps) {
   const { run: requestedRun, claimChainSlot, planRanges, failure } = runState;
   const { run, fence } = claimChainSlot;
   const claimed = { input: { run, fence }, retries: [VAULT_RETRY, NODE_RESTART_RETRY] } as const;
-  const exported = steps.exportRange.task('Export a file', {
+  const exported = steps.exportRange.task('ExportFile', {
     input: { run: rangeState.run, fence: rangeState.fence, range: rangeState.range },
     retries: [VAULT_RETRY, NODE_RESTART_RETRY],
   });
   return {
-    claim: steps.claimChainSlot.task('Claim the slot', {
+    claim: steps.claimChainSlot.task('LockRun', {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
     branchOnClaim: createYesNoChoiceBuilder(
       scope,
-      'Is it ours?',
+      'IsLockTaken',
       buildEqualsCondition(claimChainSlot.outcome, 'taken'),
     ),
-    agree: steps.agreeEnd.task('Agree on the end', claimed),
-    plan: steps.planRanges.task('Plan the files', { input: { run, fence }, retries: [VAULT_RETRY] }),
+    agree: steps.agreeEnd.task('AgreeOnLastBlock', claimed),
+    plan: steps.planRanges.task('PlanFiles', { input: { run, fence }, retries: [VAULT_RETRY] }),
     // Sequential, because exporting two files at once would not be faster.
-    files: createMapState(scope, 'File after file', {
+    files: createMapState(scope, 'ForEachFile', {
       items: planRanges.ranges,
       as: 'range',
       and: { run, fence },
       maxConcurrency: 1,
       body: exported,
     }),
-    seal: steps.sealChain.task('Seal the history', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
+    seal: steps.sealChain.task('SignManifest', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
     done: new Succeed(scope, 'Done'),
-    recordFailure: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
     end: createFailStates(scope, failure),
   };
 }

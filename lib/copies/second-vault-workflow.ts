@@ -39,15 +39,15 @@ export class SecondVaultWorkflow extends Construct {
 function createSecondVaultCopyStates(scope: Construct, steps: SecondVaultSteps) {
   const { snapshots, lookUntil } = copyVault;
   return {
-    copy: steps.copyVault.task('Copy what is lacking', { input: {}, retries: [VAULT_RETRY] }),
-    branchOnObjectsCopied: createYesNoChoiceBuilder(scope, 'Is that all?', buildIsTrueCondition(copyVault.done)),
-    advanceCopies: steps.copySnapshots.task('Bring the snapshots further', {
+    copy: steps.copyVault.task('CopyMissingFiles', { input: {}, retries: [VAULT_RETRY] }),
+    branchOnObjectsCopied: createYesNoChoiceBuilder(scope, 'AreFilesCopied', buildIsTrueCondition(copyVault.done)),
+    advanceCopies: steps.copySnapshots.task('CopySnapshots', {
       input: { snapshots, lookUntil },
       retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
     }),
     branchOnSnapshotsCopied: createYesNoChoiceBuilder(
       scope,
-      'Is nothing to be waited for?',
+      'AreSnapshotsCopied',
       buildIsTrueCondition(copySnapshots.done),
     ),
     wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(copySnapshots.waitSeconds)) }),

@@ -55,9 +55,9 @@ export class DrillWorkflow extends Construct {
 /** Opens the set's files in the vault. A failure goes into the drill's record, and does not stop the drill. */
 function buildOpenArtifactsMapState(scope: Construct, { open }: DrillSteps) {
   const { node, seq, component, failure } = fileState;
-  const task = open.task('Open its files', { input: { node, seq, component }, retries: [VAULT_RETRY, KMS_RETRY] });
-  task.addCatch(new Succeed(scope, 'They were not opened'), buildCatchAllProps(failure));
-  return createMapState(scope, 'Component by component', {
+  const task = open.task('DecryptFiles', { input: { node, seq, component }, retries: [VAULT_RETRY, KMS_RETRY] });
+  task.addCatch(new Succeed(scope, 'DecryptionFailed'), buildCatchAllProps(failure));
+  return createMapState(scope, 'ForEachComponent', {
     items: drillBegin.files,
     as: 'component',
     and: { node: asked.node, seq: drillBegin.seq },
@@ -74,26 +74,26 @@ function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
   const done = new Succeed(scope, 'Done');
   /** Repeats the cleanup step until no copy is left. */
   const buildCleanupLoop = (phaseLabel: string, next: IChainable) => {
-    const task = clean.task(`Remove copies ${phaseLabel}`, { input: { node }, retries: [RDS_RETRY] });
-    const wait = new Wait(scope, `Wait ${phaseLabel}`, {
+    const task = clean.task(`RemoveCopies${phaseLabel}`, { input: { node }, retries: [RDS_RETRY] });
+    const wait = new Wait(scope, `Wait${phaseLabel}`, {
       time: WaitTime.secondsPath(getJsonPath(drillClean.waitSeconds)),
     });
     return task.next(
       createYesNoChoiceBuilder(
         scope,
-        `Is nothing left ${phaseLabel}?`,
+        `IsClean${phaseLabel}`,
         buildIsTrueCondition(drillClean.done),
       )(next, wait.next(task)),
     );
   };
   const wasRecorded = createYesNoChoiceBuilder(
     scope,
-    'Is it recorded?',
+    'IsResultRecorded',
     buildEqualsCondition(failures.record.Error, ''),
   );
-  const after = buildCleanupLoop('afterwards', wasRecorded(done, createFailStates(scope, failures.record)));
+  const after = buildCleanupLoop('AfterTest', wasRecorded(done, createFailStates(scope, failures.record)));
 
-  const record = check.task('Check and record', {
+  const record = check.task('CheckAndRecordResult', {
     input: { node, seq, began, opened, failure: failures.restore },
     retries: [VAULT_RETRY, KMS_RETRY, RDS_RETRY],
   });
@@ -101,16 +101,16 @@ function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
 
   const restoreTask = restore.task('Restore', { input: { node, seq, began }, retries: [VAULT_RETRY, RDS_RETRY] });
   restoreTask.addCatch(record, buildCatchAllProps(failures.restore));
-  const wait = new Wait(scope, 'Wait for the copies', {
+  const wait = new Wait(scope, 'WaitForRestore', {
     time: WaitTime.secondsPath(getJsonPath(drillRestore.waitSeconds)),
   });
-  const restored = createYesNoChoiceBuilder(scope, 'Are they available?', buildIsTrueCondition(drillRestore.done));
+  const restored = createYesNoChoiceBuilder(scope, 'IsRestoreDone', buildIsTrueCondition(drillRestore.done));
   const drill = buildOpenArtifactsMapState(scope, steps).next(
     restoreTask.next(restored(record.next(after), wait.next(restoreTask))),
   );
 
-  const isWanted = createYesNoChoiceBuilder(scope, 'Is a drill wanted?', buildIsTrueCondition(drillBegin.wanted));
+  const isWanted = createYesNoChoiceBuilder(scope, 'IsTestDue', buildIsTrueCondition(drillBegin.wanted));
   return begin
-    .task('Look what is due', { input: { asked, holder: executionId }, retries: [VAULT_RETRY, KMS_RETRY] })
-    .next(buildCleanupLoop('before', isWanted(drill, done)));
+    .task('PlanRestoreTest', { input: { asked, holder: executionId }, retries: [VAULT_RETRY, KMS_RETRY] })
+    .next(buildCleanupLoop('BeforeTest', isWanted(drill, done)));
 }

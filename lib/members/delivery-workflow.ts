@@ -51,8 +51,8 @@ export class DeliveryWorkflow extends Construct {
 }
 
 function buildDeliveryFanOutFlow(scope: Construct, steps: DeliverySteps): IChainable {
-  const list = steps.listMembers.task('Look who lacks something', { input: {}, retries: [VAULT_RETRY] });
-  const start = steps.startDeliveries.task('Start their deliveries', {
+  const list = steps.listMembers.task('ListMembersBehind', { input: {}, retries: [VAULT_RETRY] });
+  const start = steps.startDeliveries.task('StartDeliveries', {
     input: { page: pageState.page },
     retries: [STEP_FUNCTIONS_RETRY],
   });
@@ -64,8 +64,8 @@ function buildDeliveryFanOutFlow(scope: Construct, steps: DeliverySteps): IChain
   } as const;
   const isThereMore = createYesNoChoiceBuilder(
     scope,
-    'Are there others?',
+    'HasMoreMembers',
     buildIsTrueCondition(runState.listMembers.more),
   );
-  return list.next(createMapState(scope, 'Page by page', mapProps)).next(isThereMore(list, new Succeed(scope, 'Done')));
+  return list.next(createMapState(scope, 'ForEachPage', mapProps)).next(isThereMore(list, new Succeed(scope, 'Done')));
 }

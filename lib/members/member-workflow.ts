@@ -37,7 +37,7 @@ export class MemberWorkflow extends Construct {
 
 function buildDeliverUntilDoneLoop(scope: Construct, { deliverMember }: MemberSteps): IChainable {
   const { member, deliverMember: delivered } = runState;
-  const deliver = deliverMember.task('Deliver what it lacks', { input: { member }, retries: [VAULT_RETRY] });
-  const isThereMore = createYesNoChoiceBuilder(scope, 'Is there more?', buildIsTrueCondition(delivered.more));
+  const deliver = deliverMember.task('DeliverMissingFiles', { input: { member }, retries: [VAULT_RETRY] });
+  const isThereMore = createYesNoChoiceBuilder(scope, 'HasMoreFiles', buildIsTrueCondition(delivered.more));
   return deliver.next(isThereMore(deliver, new Succeed(scope, 'Done')));
 }

@@ -96,37 +96,37 @@ function createBackupStates(scope: Construct, steps: BackupSteps) {
   const { ticket, components, startCapture, pollCapture } = captureState;
   const { handle } = startCapture;
   return {
-    claim: steps.claimSlot.task('Claim the slot', {
+    claim: steps.claimSlot.task('LockRun', {
       input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    branchOnClaim: createYesNoChoiceBuilder(scope, 'Is it ours?', buildEqualsCondition(claimSlot.outcome, 'taken')),
-    preflight: steps.preflight.task('Look for room', {
+    branchOnClaim: createYesNoChoiceBuilder(scope, 'IsLockTaken', buildEqualsCondition(claimSlot.outcome, 'taken')),
+    preflight: steps.preflight.task('CheckCapacity', {
       input: { run },
       retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
     }),
-    plan: steps.planWaves.task('Plan the waves', { input: { run, fence } }),
-    start: steps.startCapture.task('Start the capture', {
+    plan: steps.planWaves.task('PlanStages', { input: { run, fence } }),
+    start: steps.startCapture.task('StartComponentBackup', {
       input: { ticket, components },
       retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY, BACKUP_WINDOW_RETRY, KMS_RETRY, SECRETS_RETRY],
     }),
-    poll: steps.pollCapture.task('Poll the capture', {
+    poll: steps.pollCapture.task('CheckComponentBackup', {
       input: { ticket, handle },
       retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY],
     }),
-    branchOnEnded: createYesNoChoiceBuilder(scope, 'Has it ended?', buildIsTrueCondition(pollCapture.ended)),
+    branchOnEnded: createYesNoChoiceBuilder(scope, 'HasComponentEnded', buildIsTrueCondition(pollCapture.ended)),
     wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(pollCapture.waitSeconds)) }),
-    finish: steps.finishCapture.task('Finish the capture', {
+    finish: steps.finishCapture.task('FinishComponentBackup', {
       input: { ticket, handle },
       retries: [VAULT_RETRY, RDS_RETRY],
     }),
-    seal: steps.sealManifest.task('Seal the set', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
-    promote: steps.promoteIdentities.task('Promote the identities', {
+    seal: steps.sealManifest.task('SignManifest', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
+    promote: steps.promoteIdentities.task('PromoteIdentities', {
       input: { node: run.node, seq: sealManifest.seq, manifest: sealManifest.manifest },
       retries: [VAULT_RETRY, SECRETS_RETRY],
     }),
     done: new Succeed(scope, 'Done'),
-    recordFailure: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
     failed: createFailStates(scope, failure),
   };
 }
@@ -142,9 +142,9 @@ function buildWavesMap(scope: Construct, capture: IChainable): MapState {
     maxConcurrency: CAPTURE_CONCURRENCY,
     body: capture,
   } as const;
-  const wave = createMapState(scope, 'Side by side', mapProps);
+  const wave = createMapState(scope, 'ForEachComponent', mapProps);
   const { waves } = runState.planWaves;
-  return createMapState(scope, 'Wave after wave', {
+  return createMapState(scope, 'ForEachStage', {
     items: waves,
     as: 'wave',
     and: runContext,

@@ -47,18 +47,18 @@ export class RetentionWorkflow extends Construct {
 }
 
 function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Chain {
-  const list = steps.listNodes.task('List the nodes', { input: {}, retries: [VAULT_RETRY] });
+  const list = steps.listNodes.task('ListNodes', { input: {}, retries: [VAULT_RETRY] });
   const retain = steps.retainNode.task('Retain', {
     input: { node: nodeState.node },
     retries: [VAULT_RETRY, KMS_RETRY],
   });
   // One node's failure is caught so that the others continue. An alarm on this Lambda's errors still reports it.
-  retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchAllProps(nodeState.failure));
+  retain.addCatch(new Succeed(scope, 'RetryNextHour'), buildCatchAllProps(nodeState.failure));
   const mapProps = {
     items: runState.listNodes.nodes,
     as: 'node',
     maxConcurrency: NODE_CONCURRENCY,
     body: retain,
   } as const;
-  return list.next(createMapState(scope, 'Node by node', mapProps)).next(new Succeed(scope, 'Done'));
+  return list.next(createMapState(scope, 'ForEachNode', mapProps)).next(new Succeed(scope, 'Done'));
 }

@@ -98,14 +98,14 @@ describe('executions', () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     const execution = byName(fake, id);
-    execution.enter('Claim the slot');
-    for (let n = 0; n < 250; n++) execution.enter('Poll the capture', { ticket: { component: 'app' } });
-    execution.enter('Seal the set');
+    execution.enter('LockRun');
+    for (let n = 0; n < 250; n++) execution.enter('CheckComponentBackup', { ticket: { component: 'app' } });
+    execution.enter('SignManifest');
     const all = await fake.ours.listEnteredStates(id, 0, 1000);
     expect(all.map(({ event }) => event)).toEqual(Array.from({ length: 252 }, (_, n) => n + 2));
-    expect(all[1]).toMatchObject({ state: 'Poll the capture', component: 'app' });
+    expect(all[1]).toMatchObject({ state: 'CheckComponentBackup', component: 'app' });
     expect(await fake.ours.listEnteredStates(id, 0, 1)).toMatchObject([
-      { state: 'Seal the set', component: undefined },
+      { state: 'SignManifest', component: undefined },
     ]);
     expect(await fake.ours.listEnteredStates(id, 252, 1000)).toHaveLength(1);
     expect(await fake.ours.listEnteredStates(id, 253, 1000)).toEqual([]);

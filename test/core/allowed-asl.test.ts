@@ -6,9 +6,9 @@ import { loadBuiltWorkflow } from '../support/workflows.ts';
 function parts() {
   const definition = loadBuiltWorkflow('backup');
   const { States } = definition;
-  const waves = States['Wave after wave'];
-  const inner = waves.ItemProcessor.States['Side by side'];
-  const { 'Poll the capture': poll, Wait: wait, 'Has it ended?': ended } = inner.ItemProcessor.States;
+  const waves = States['ForEachStage'];
+  const inner = waves.ItemProcessor.States['ForEachComponent'];
+  const { 'CheckComponentBackup': poll, Wait: wait, 'HasComponentEnded': ended } = inner.ItemProcessor.States;
   return {
     definition,
     States,
@@ -17,7 +17,7 @@ function parts() {
     poll,
     wait,
     ended,
-    claim: States['Claim the slot'],
+    claim: States['LockRun'],
     failed: States.Failed,
   };
 }

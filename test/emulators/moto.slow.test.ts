@@ -177,7 +177,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     const { functions, names, calls } = steps((call) => (call === 'sealManifest' ? pause(4) : undefined));
     moto.become(functions);
     const machine = definition();
-    Object.assign(machine.States['Seal the set'] ?? {}, { TimeoutSeconds: 1 });
+    Object.assign(machine.States['SignManifest'] ?? {}, { TimeoutSeconds: 1 });
     const hasty = await moto.create('hasty', machine);
     expect(await runStateMachine(moto.sfn, hasty, { run })).toMatchObject({ status: 'FAILED', error: 'StepTimedOut' });
     expect(names().filter((name) => name === 'sealManifest')).toHaveLength(1);

@@ -44,7 +44,7 @@ export interface BackupShape {
 /** Each state that a backup enters. */
 export const listStatesEnteredByBackup = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
   ...simulateEnteredStates(definition, {
-    countItems: (map, outerItemIndex) => (map === 'Wave after wave' ? waves.length : (waves[outerItemIndex] ?? 0)),
+    countItems: (map, outerItemIndex) => (map === 'ForEachStage' ? waves.length : (waves[outerItemIndex] ?? 0)),
     matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
   }),
 ];

@@ -38,7 +38,7 @@ describe('the transitions of a backup', () => {
   ])('state transitions stay below an execution’s limit: %s', (_, components, hours, limit) => {
     const polls = countPolls(hours * 3600);
     const events = eventsOf(backup, 1 + components, {
-      countItems: (map) => (map === 'Wave after wave' ? 1 : components),
+      countItems: (map) => (map === 'ForEachStage' ? 1 : components),
       matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
     });
     expect(events).toBeGreaterThan(components * polls);

@@ -35,7 +35,7 @@ describe('backUpNode', () => {
     aws.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(aws.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);
-      execution.enter('Seal the set');
+      execution.enter('SignManifest');
       await steps.capture(claimSlot.fence);
       execution.succeed({ claimSlot, sealManifest: await steps.seal(claimSlot.fence) });
     };
@@ -47,7 +47,7 @@ describe('backUpNode', () => {
       status: 'SEALED',
       set: { set: 'toy-1/1', execution: expect.stringContaining(':toy-1-first-') },
     });
-    expect(events).toContainEqual({ type: 'progress', message: 'Seal the set' });
+    expect(events).toContainEqual({ type: 'progress', message: 'SignManifest' });
     assertMatchesSchema(NodeBackupJson, toNodeBackupJson(backup));
   });
 });

@@ -197,11 +197,11 @@ test('a second restore test of the node is refused, and the first one keeps its 
 test('a restore test that started before an upgrade added decryption continues', async () => {
   const definition = loadBuiltWorkflow('drill');
   const { States } = definition;
-  const opening = 'Component by component';
+  const opening = 'ForEachComponent';
   // The earlier definition: no files, and nothing about them in the record.
-  States['Is a drill wanted?'].Choices[0].Next = States[opening].Next;
+  States['IsTestDue'].Choices[0].Next = States[opening].Next;
   delete States[opening];
-  delete States['Check and record'].Parameters['opened.$'];
+  delete States['CheckAndRecordResult'].Parameters['opened.$'];
   const { drillOpen: _, ...steps } = fixture.steps;
   fixture.running('earlier', 'toy-1');
   const asked = { asked: { node: 'toy-1', by: 'schedule' } };

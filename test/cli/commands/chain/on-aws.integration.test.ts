@@ -40,7 +40,7 @@ describe('backup of a chain that is deployed', () => {
     const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
     const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
     fake.onStart = async (execution) => {
-      execution.enter('Claim the slot');
+      execution.enter('LockRun');
       execution.succeed(await history.run(JSON.parse(execution.input).run.slot));
     };
     const first = await here.cli('backup', '--slot', '2026-11-24T06:00:00Z');
@@ -52,7 +52,7 @@ describe('backup of a chain that is deployed', () => {
       head: { number: 19 },
       execution: expect.stringContaining(':execution:ledgerhold-acme_consortium:consortium-2026-11-24T060000Z-'),
     });
-    expect(first.stderr).toContain('Claim the slot');
+    expect(first.stderr).toContain('LockRun');
     const [started] = fake.executions.values();
     expect(JSON.parse(started?.input ?? '')).toEqual({
       run: {

@@ -27,12 +27,12 @@ const cli = (args: readonly string[], onStart?: (send: (signal: TerminationSigna
 /** A run as the deployed steps would make it. */
 async function play(execution: FakeExecution): Promise<void> {
   const steps = createExecutionSteps(on.fixture, execution);
-  execution.enter('Claim the slot');
+  execution.enter('LockRun');
   const claimSlot = await steps.claim(execution.arn);
   if (claimSlot.outcome !== 'taken') return execution.succeed({ claimSlot });
-  for (const component of ['app', 'ledger']) execution.enter('Start the capture', { ticket: { component } });
+  for (const component of ['app', 'ledger']) execution.enter('StartComponentBackup', { ticket: { component } });
   await steps.capture(claimSlot.fence);
-  execution.enter('Seal the set');
+  execution.enter('SignManifest');
   execution.succeed({ claimSlot, sealManifest: await steps.seal(claimSlot.fence) });
 }
 
@@ -50,7 +50,7 @@ describe('backup of a node that is deployed', () => {
       execution: expect.stringMatching(/:execution:ledgerhold-toy-net_Backup:toy-1-before-upgrade-/),
     });
     expect(exit).toBe(0);
-    for (const line of ['Claim the slot', 'app: Start the capture', 'Seal the set']) expect(stderr).toContain(line);
+    for (const line of ['LockRun', 'app: StartComponentBackup', 'SignManifest']) expect(stderr).toContain(line);
     const [started] = on.fake.executions.values();
     const { run } = JSON.parse(started?.input ?? '');
     expect(Run.parse(run)).toMatchObject({
@@ -207,10 +207,10 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
-      execution.enter('Poll the capture', { ticket: { component: 'app' } });
+      execution.enter('CheckComponentBackup', { ticket: { component: 'app' } });
     });
     expect(await statusOf()).toMatchObject({
-      inProgress: { run: 's1', since: expect.stringMatching(/^20..-.*Z$/), step: 'app: Poll the capture' },
+      inProgress: { run: 's1', since: expect.stringMatching(/^20..-.*Z$/), step: 'app: CheckComponentBackup' },
     });
     const [execution] = on.fake.executions.values();
     execution?.fail('CaptureFailed', '');
