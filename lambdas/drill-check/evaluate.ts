@@ -91,7 +91,7 @@ export function checkRestoredReadingsAndInvariants(
       return captured;
     }
     if (captured.reading !== undefined && !matchesRecordedReading(captured.reading, now))
-      mismatches.push(`${part.component} is not what was captured`);
+      mismatches.push(`${part.component} is not what was backed up`);
     return { ...captured, reading: now };
   });
   if (mismatches.length > 0) return { outcome: 'failed', text: mismatches.join('; ') };

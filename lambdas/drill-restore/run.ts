@@ -76,5 +76,5 @@ async function assertSnapshotAvailableWithSealedTags(target: RdsTarget, copies: 
   if (found === undefined) throw new DrillSnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new DrillSnapshotGone(id, `its status is ${found.status}`);
   if (!matchesSnapshotReferenceTags(target, found.tags))
-    throw new DrillSnapshotGone(id, 'its tags have changed since it was sealed');
+    throw new DrillSnapshotGone(id, 'its tags have changed since it was stored');
 }

@@ -40,6 +40,7 @@ export interface GlobalFlags {
   readonly stack?: string;
   readonly json: boolean;
   readonly quiet: boolean;
+  readonly verbose?: boolean;
 }
 
 /** The result of a command. `src/cli/render/screen.ts` prints it. */
@@ -51,8 +52,10 @@ export interface CommandResult {
   readonly data: Readonly<Record<string, unknown>>;
   /** The schema of `data`. Tests check every result against it. */
   readonly schema: z.ZodType;
-  /** The lines for a person, on stdout. */
+  /** The lines for a person, on stdout. The verdict comes first. */
   readonly text: readonly string[];
+  /** Printed after `text`, with `--verbose`. */
+  readonly details?: readonly string[];
   /** The text is for programs, so its lines are never cut. */
   readonly isDocument?: boolean;
 }

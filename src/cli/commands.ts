@@ -63,7 +63,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
       'read backups and check their signatures; `restore test` also loads them',
       () => import('./commands/verify.ts'),
     ),
-    entry('show', 'show one backup: its files, capture order and positions', () => import('./commands/sets/show.ts')),
+    entry('show', 'show one backup: its files, backup order and positions', () => import('./commands/sets/show.ts')),
     entry('report', 'write a signed report for auditors', () => import('./commands/report.ts')),
   ],
   'Maintain the vault': [

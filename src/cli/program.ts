@@ -35,6 +35,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
     .addOption(new Option('--stack <name>', 'use the config of this deployment on AWS').conflicts('config'))
     .option('--json', 'print the result as one JSON object, on the last line of stdout')
     .option('--quiet', 'do not print progress to stderr')
+    .option('--verbose', 'also print the details')
     .configureOutput({
       writeOut: (text) => void streams.stdout.write(text),
       writeErr: (text) => void (json || streams.stderr.write(text)),
@@ -67,11 +68,12 @@ function createHandlerFactory(runHandler: HandlerRunner): HandlerFactory {
     async (...received: unknown[]) => {
       const command = received.at(-1) as Command;
       // Includes the options of the parent command.
-      const { config, stack, json, quiet, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
+      const { config, stack, json, quiet, verbose, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
       const flags = {
         config: config ?? DEFAULT_CONFIG,
         json: json === true,
         quiet: quiet === true,
+        verbose: verbose === true,
         ...(stack !== undefined && { stack }),
       };
       if (stack !== undefined && command.name() === 'init') command.error('init writes a file, so it takes no --stack');

@@ -222,6 +222,6 @@ const KMS_ONLY_REMEDY = 'The file was encrypted on AWS without recipients: use -
 
 export const AgeDamaged = defineError('AgeDamaged', 'violation', (why: string, options?: ErrorOptions) => [
   `the age file is damaged: ${why}`,
-  'Verify the backup, and use the copy in the second vault.',
+  'Use the copy in the second vault, or an older backup: `ledgerhold verify --all` shows which are intact.',
   options,
 ]);

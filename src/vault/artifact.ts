@@ -29,7 +29,7 @@ export const IdentityNeeded = defineError('IdentityNeeded', 'usage', (key: strin
   `artifact ${key} is encrypted (${encoding})`,
   encoding === 'kms-envelope-v1'
     ? 'Use --identity kms, with the credentials of somebody who may decrypt with the key.'
-    : 'Give the identity that opens it, with --identity FILE.',
+    : 'Give the decryption key with --identity FILE.',
 ]);
 
 export interface StoreOptions {
@@ -148,6 +148,8 @@ async function* reportFileCheck(
     const isLocked = error instanceof LedgerholdError && error.name === 'WrongIdentity';
     if (isLocked && recipients) vault.onFileCheck?.({ file, outcome: 'locked' });
     reportIfDamaged(vault, file, error);
+    // Decryption does not know which file it reads.
+    if (error instanceof LedgerholdError && error.name === 'AgeDamaged') error.message = `${file}: ${error.message}`;
     throw error;
   }
 }

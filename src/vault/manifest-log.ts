@@ -108,7 +108,7 @@ async function buildChainDamagedError(vault: Vault, node: string, key: string, c
   for await (const { key: signature } of vault.list(stem)) digests.push(signature.slice(stem.length, -'.sig'.length));
   const known = digests.length === 0 ? '' : `; the original file has the SHA-256 ${digests.join(' or ')}`;
   return new ChainDamaged(
-    `${key} has changed since it was sealed, so no new manifest can follow it${known}`,
+    `${key} has changed since it was stored, so no new manifest can follow it${known}`,
     `Put the original file back, from the second vault or an older version of the object. If no copy is left, use a new vault, or another name than ${node}.`,
     cause === undefined ? {} : { cause },
   );

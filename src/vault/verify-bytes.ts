@@ -20,7 +20,7 @@ export async function verifyStoredSha256(
     hash.update(chunk);
     options.onBytes?.(chunk.length, key);
   }
-  const text = `the bytes of ${key} have changed since they were sealed`;
+  const text = `the bytes of ${key} have changed since they were stored`;
   const isWhole = hash.digest('hex') === sha256;
   options.vault.onFileCheck?.(isWhole ? { file: key, outcome: 'whole' } : { file: key, outcome: 'damaged', text });
   return isWhole ? [] : [{ level: 'violation', code: 'BYTES_CHANGED', about: key, text }];

@@ -15,7 +15,7 @@ export function verifySize(
 ): Finding[] {
   const found = sizes.get(key);
   if (found === size) return [];
-  const text = found === undefined ? `${key} is missing` : `${key} has ${found} bytes, but ${size} were sealed`;
+  const text = found === undefined ? `${key} is missing` : `${key} has ${found} bytes, but ${size} were stored`;
   return [createViolation(found === undefined ? 'ARTIFACT_MISSING' : 'ARTIFACT_CUT', key, text)];
 }
 

@@ -82,8 +82,8 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
   test('--quick reports that only the structure was checked', async () => {
     expect(await verify('--quick', ...key)).toMatchObject({ status: 0, json: { code: 'STRUCTURE_ONLY' } });
     const { stdout } = await runCli(['verify', '--quick', '--vault', './vault', ...key], { cwd: fixture.folder });
-    expect(stdout).toMatch(/^STRUCTURE_ONLY: 1 of 1 backup /m);
-    expect(stdout).not.toMatch(/proven/i);
+    expect(stdout).toMatch(/^Checked only the signatures and file sizes of 1 backup/);
+    expect(stdout).not.toMatch(/^Verified/m);
   });
 
   test('--deep without a decryption key does not claim that the positions were checked', async () => {

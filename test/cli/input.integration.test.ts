@@ -124,7 +124,7 @@ describe('damage in a vault is a violation', () => {
     ['is nested too deeply', () => `${'['.repeat(50_000)}${']'.repeat(50_000)}`],
   ])('a record that %s', async (_, damage) => {
     writeFileSync(at(RECORD), damage(readFileSync(at(RECORD), 'utf8')));
-    expect(await verify(undefined, '--all')).toMatchObject({ exit: 1, stdout: expect.stringContaining('VIOLATED') });
+    expect(await verify(undefined, '--all')).toMatchObject({ exit: 1, stdout: expect.stringMatching(/^FAILED: /) });
   });
 
   function copyFirstDrillToSecond(): void {

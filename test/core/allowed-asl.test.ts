@@ -8,7 +8,7 @@ function parts() {
   const { States } = definition;
   const waves = States['ForEachStage'];
   const inner = waves.ItemProcessor.States['ForEachComponent'];
-  const { 'CheckComponentBackup': poll, Wait: wait, 'HasComponentEnded': ended } = inner.ItemProcessor.States;
+  const { CheckComponentBackup: poll, Wait: wait, HasComponentEnded: ended } = inner.ItemProcessor.States;
   return {
     definition,
     States,

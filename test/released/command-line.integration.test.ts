@@ -48,7 +48,10 @@ describe('what the releases stored', () => {
   test.each(RELEASES)('the vault of the %s is verified, with every JSON field that there was', async (release) => {
     const result = await verify(release, 'vault');
     expect(result.exit).toBe(0);
-    expect(result.json()).toMatchObject(JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')));
+    // A `text` is for people, and may be reworded.
+    const anyText = (key: string, value: unknown) => (key === 'text' ? expect.any(String) : value);
+    const recorded = readFileSync(join(RELEASED, release, 'verify.json'), 'utf8');
+    expect(result.json()).toMatchObject(JSON.parse(recorded, anyText));
   });
 
   test.each(RELEASES)('the vault of the %s raises no alarm for its lack of evidence', async (release) => {

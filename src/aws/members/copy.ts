@@ -140,4 +140,4 @@ const createMissingObjectError = ({ key }: Deliverable, options?: ErrorOptions):
   new HistoryDamaged(`${key} is missing in the vault, so no member gets it`, RESTORE_REMEDY, options);
 
 const createChangedObjectError = ({ key }: Deliverable): HistoryDamaged =>
-  new HistoryDamaged(`${key} in the vault has changed since it was sealed, so no member gets it`, RESTORE_REMEDY);
+  new HistoryDamaged(`${key} in the vault has changed since it was stored, so no member gets it`, RESTORE_REMEDY);

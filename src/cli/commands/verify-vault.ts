@@ -10,7 +10,7 @@ import {
 import type { CliContext, CommandResult } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
 import { createFileProgressTracker } from '../render/chain/verify-progress.ts';
-import { formatVerifyResult } from '../render/verify.ts';
+import { formatVerifyDetails, formatVerifyResult } from '../render/verify.ts';
 import { STATUS_CODES } from '../status-codes.ts';
 
 export interface VerifyFlags extends VaultAccess, Omit<VerifyRequest, 'sets' | 'mode' | 'trackFiles'> {
@@ -46,6 +46,7 @@ export function toVerifyCommandResult(result: VerifyResult): CommandResult {
     data: toVerifyJson(result),
     schema: VerifyJson,
     text: formatVerifyResult(result),
+    details: formatVerifyDetails(result),
   };
 }
 
@@ -65,7 +66,7 @@ function assertValidFlags(flags: VerifyFlags, sets: readonly string[]): void {
     throw new UsageError('--all cannot be used with named backups', 'Name backups, or give --all.');
   }
   if (expectHead !== undefined && !/^[0-9a-f]{64}$/.test(expectHead)) {
-    const remedy = 'Give the 64 hexadecimal digits that an earlier `ledgerhold verify` printed as head.';
+    const remedy = 'Give the 64 hexadecimal digits that an earlier `ledgerhold verify --verbose` printed as head.';
     throw new UsageError(`"${expectHead}" is not the digest of a manifest`, remedy);
   }
 }

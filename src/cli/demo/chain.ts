@@ -33,7 +33,7 @@ export async function runChainBackupDemo(
   }
   const runChainBackupForSlot = (slot: string) => runBackupCommand(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
   await chain.grow(HEIGHTS.first);
-  const first = await runStep('chain: agree on a block, export, seal', 0, () => runChainBackupForSlot('demo-1'));
+  const first = await runStep('chain: agree on a block, export, sign', 0, () => runChainBackupForSlot('demo-1'));
   await runStep('deliver: the new file, to both members', 0, () => runDeliver(cli, {}));
   const [, last] = chain.validators;
   if (last === undefined) throw new TypeError('the demo’s chain has two validators');
@@ -43,7 +43,7 @@ export async function runChainBackupDemo(
     captureStallErrorAsResult(() => runChainBackupForSlot('demo-2')),
   );
   await chain.startNode(last.name);
-  const second = await runStep(`chain: the same slot again, ${last.name} is back`, 0, () =>
+  const second = await runStep(`chain: the same run again, ${last.name} is back`, 0, () =>
     runChainBackupForSlot('demo-2'),
   );
   const members = await runMemberOutageAndLateJoinDemo(cli, runStep);
@@ -71,7 +71,7 @@ async function captureStallErrorAsResult(
 async function runChainDrillIfGethFound(cli: CliContext, runStep: RunStep): Promise<CommandResult | undefined> {
   const binary = await findCancunCapableGeth(cli);
   if (binary !== undefined) {
-    return runStep('drill: geth executes every block, and gets the same state', 0, () =>
+    return runStep('restore test: geth executes every block, and gets the same state', 0, () =>
       runDrillCommand(cli, { node: CHAIN_NODE, binary }),
     );
   }

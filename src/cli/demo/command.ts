@@ -20,19 +20,16 @@ import { assertExitCode, createPrintingStepRunner, silenceProgress } from './ste
 import * as summary from './summary.ts';
 
 export function define(command: Command, act: HandlerFactory): void {
-  command
-    .option('--pglite', 'do not use the installed PostgreSQL')
-    .option('--verbose', 'show the output of every step')
-    .action(act<DemoFlags>(runDemo));
+  command.option('--pglite', 'do not use the installed PostgreSQL').action(act<DemoFlags>(runDemo));
 }
 
 export interface DemoFlags {
   readonly pglite?: boolean;
-  readonly verbose?: boolean;
 }
 
 /** Runs the demo and stops its servers. The vault and the keys remain in `.ledgerhold/demo`. */
-export async function runDemo(cli: CliContext, { pglite = false, verbose = false }: DemoFlags): Promise<CommandResult> {
+export async function runDemo(cli: CliContext, { pglite = false }: DemoFlags): Promise<CommandResult> {
+  const { verbose = false } = cli.flags;
   const startedAt = performance.now();
   cli.note('The nodes are toys; backup, verify and restore are real. --verbose shows more.');
   const setup = await startDemo(verbose ? cli : silenceProgress(cli), pglite);
@@ -69,7 +66,9 @@ async function runDemoParts(
   addRow(summary.formatHistoryRow(history));
   await show('plan: the order, and the reason', 0, () => runBackupPlanCommand(cli, { node: VALIDATOR_NODE }, parts));
   const request = { node: VALIDATOR_NODE, reason: 'manual' } as const;
-  const backup = await show('backup: capture in that order, seal', 0, () => runBackupCommand(cli, request, parts));
+  const backup = await show('backup: dump the databases in that order, encrypt, sign', 0, () =>
+    runBackupCommand(cli, request, parts),
+  );
   addRow(summary.formatBackupRow(backup));
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
   const verify = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
@@ -78,12 +77,12 @@ async function runDemoParts(
     flipBitInVaultCopyAndVerify(setup),
   );
   addRow(summary.formatDamageRow('one wrong bit', flipped));
-  const reversed = await runDamageStepExpectingFailure('a backup captured in the wrong order', cli, () =>
+  const reversed = await runDamageStepExpectingFailure('a backup taken in the wrong order', cli, () =>
     backUpInWrongOrderAndVerify(setup),
   );
   addRow(summary.formatDamageRow('wrong order', reversed));
   const drillFlags = { node: VALIDATOR_NODE, identity: DEMO_FILES.identity };
-  const drill = await show('drill: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
+  const drill = await show('restore test: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
   addRow(summary.formatDrillRow(drill));
   const chain = await runChainBackupDemo(setup, show);
   for (const row of summary.formatChainRows(chain)) addRow(row);

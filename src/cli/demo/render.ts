@@ -37,7 +37,7 @@ export const formatChainSkipped = (): string[] => [
 
 export const formatChainDrillSkipped = (): string[] => [
   '',
-  '— drill of the chain',
+  '— restore test of the chain',
   '  not shown: there is no geth 1.14 or later on PATH. Every block is verified, but not executed again. With geth:',
   `    npx ledgerhold restore test --node ${CHAIN_NODE} --config ${DEMO_FILES.config} --binary GETH`,
 ];

@@ -17,15 +17,9 @@ export const silenceProgress = (cli: CliContext): CliContext => ({
 });
 
 export function createPrintingStepRunner(cli: CliContext): RunStep {
-  let hasShownVerify = false;
-  /** Later verifications would repeat the first, and `restore apply` repeats the steps of its plan. */
-  const shorten = (title: string, text: readonly string[]) => {
-    if (title.startsWith('restore plan')) return text.slice(0, text.indexOf(''));
-    if (!title.startsWith('verify')) return text;
-    const shown = hasShownVerify ? text.slice(-1) : text;
-    hasShownVerify = true;
-    return shown;
-  };
+  /** `restore apply` repeats the steps of its plan. */
+  const shorten = (title: string, text: readonly string[]) =>
+    title.startsWith('restore plan') ? text.slice(0, text.indexOf('')) : text;
   return async (title, exit, command) => {
     cli.note('');
     cli.note(`— ${title}`);

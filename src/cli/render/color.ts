@@ -4,7 +4,7 @@ import { styleText } from 'node:util';
 const STATE_WORDS = {
   red: ['fail', 'failed', 'error', 'critical', 'violated', 'FAIL', 'FAILED', 'VIOLATED', 'OVERDUE', 'TAMPERED'],
   yellow: ['warn', 'warning', 'unknown', 'unproven', 'WARN', 'UNKNOWN', 'INCOMPLETE', 'UNPROVEN'],
-  green: ['ok', 'sent', 'passed', 'proven', 'OK', 'PROVEN', 'ON_TIME'],
+  green: ['ok', 'sent', 'passed', 'proven', 'verified', 'OK', 'PROVEN', 'ON_TIME'],
 } as const;
 
 type Color = keyof typeof STATE_WORDS;

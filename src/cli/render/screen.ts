@@ -63,10 +63,10 @@ export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: 
       const { createBarProgress } = await import('./bars.ts');
       return createBarProgress(stderr, names);
     },
-    result: ({ exit, code, data, text, isDocument }) => {
+    result: ({ exit, code, data, text, details = [], isDocument }) => {
       if (flags.json) writeJson({ ok: exit === 0, code, ...data });
       else if (isDocument === true) for (const line of text) stdout.write(`${escapeInvisible(line)}\n`);
-      else stdout.write(layOut(stdout, text));
+      else stdout.write(layOut(stdout, flags.verbose === true ? [...text, ...details] : text));
     },
     failure: (error, exit) => {
       const lines = formatFailure(error, exit);

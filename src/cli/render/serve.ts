@@ -1,10 +1,10 @@
 import { getErrorMessage } from '../../core/errors.ts';
 import type { ServeFailure } from '../../features/serve/failures.ts';
-import type { RunResult, ServedSlot, SlotResult } from '../../features/serve/slot-work.ts';
+import { describeOrder, type RunResult, type ServedSlot, type SlotResult } from '../../features/serve/slot-work.ts';
 import { describeError } from '../../features/shared/describe-error.ts';
 
 export const formatServedSlots = (slots: readonly ServedSlot[]): string[] =>
-  slots.map(({ node, slot, end }) => `${node}: slot ${slot} ${describeSlotResult(end)}`);
+  slots.map(({ node, slot, end }) => `${node}: the backup for ${slot} ${describeSlotResult(end)}`);
 
 export const formatServeFailures = (failures: readonly ServeFailure[]): string[] =>
   failures.flatMap(({ step, subject, error }) => {
@@ -20,8 +20,8 @@ function describeSlotResult(result: SlotResult): string {
 }
 
 function describeRun(run: RunResult): string {
-  if (run.outcome !== 'sealed') return 'was sealed before';
+  if (run.outcome !== 'sealed') return 'exists already';
   const { set, verdict, identities } = run;
   const missing = identities?.state === 'missing' ? `, without the node’s identities: ${identities.why}` : '';
-  return `is sealed as ${set}, order ${verdict}${missing}`;
+  return `finished as ${set}, ${describeOrder(verdict)}${missing}`;
 }

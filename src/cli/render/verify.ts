@@ -1,37 +1,51 @@
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
+import { type Finding } from '../../core/proof.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
 import type { MemberReport } from '../../vault/members/verify-deliveries.ts';
-import type { Limit } from '../../vault/verify/limits.ts';
 import type { SetReport } from '../../vault/verify/verify.ts';
 
+/** The verdict, each problem, and what was not checked. */
 export function formatVerifyResult(result: VerifyResult): string[] {
-  const { heads, sets, chains, members, findings, claimed, skipped } = result.report;
-  const { mode } = result;
+  const { status, sets, chains, members, findings, claimed, skipped } = result.report;
+  const isShown = ({ code }: Finding) => code !== 'EXPIRED';
+  const all = [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
+  const snapshots = claimed.filter(({ code }) => code === 'SNAPSHOTS' || code === 'VOLUMES');
   return [
-    ...sets.flatMap((set) => formatSetReport(set, mode === 'structure')),
-    ...chains.flatMap((chain) => formatChainReport(chain, mode === 'structure' || mode === 'without-chain-files')),
-    ...members.flatMap(formatMemberReport),
-    ...formatSecondVaultLine(result),
-    ...findings.map(formatFinding),
-    ...(sets.length + chains.length + findings.length === 0 ? [] : ['']),
-    ...heads.map(({ node, seq, sha256 }) => `head of ${node}: ${seq}, ${sha256}`),
+    status === 'proven' ? formatSuccess(result) : formatProblems(result),
+    ...all.filter(isShown).map(({ level, code, text }) => `  ${level} ${code}: ${text}`),
+    ...(result.mode === 'structure' ? [] : formatIntactBackups(sets)),
     ...formatComparedAndRememberedLines(result),
-    ...formatVerificationCaveats('only claimed', claimed),
-    ...formatVerificationCaveats('not looked at', skipped),
+    ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${text}`),
     ...(result.recorded?.isRecorded === false ? [`not recorded: ${result.recorded.why}`] : []),
-    formatOverallVerdictLine(result),
   ];
 }
+
+/** One line for each backup, chain and member. */
+export function formatVerifyDetails(result: VerifyResult): string[] {
+  const { heads, sets, chains, members, claimed } = result.report;
+  const { mode } = result;
+  return [
+    '',
+    `vault ${result.vault}`,
+    ...sets.flatMap((set) => formatSetReport(set, mode === 'structure')),
+    ...chains.map((chain) => formatChainReport(chain, mode === 'structure' || mode === 'without-chain-files')),
+    ...members.map(formatMemberReport),
+    ...formatSecondVaultLine(result),
+    ...heads.map(({ node, seq, sha256 }) => `head of ${node}: ${seq}, ${sha256}`),
+    ...claimed.map(({ text }) => `Taken on trust: ${text}`),
+  ];
+}
+
+const formatState = (status: Status, wasContentSkipped = false): string =>
+  ({ proven: wasContentSkipped ? 'not read' : 'verified', violated: 'failed', unknown: 'unknown' })[status].padEnd(8);
 
 function formatSecondVaultLine({ secondVault, mode }: VerifyResult): string[] {
   if (secondVault === undefined) return [];
   const { vault, status, bytes } = secondVault;
-  const state = status === 'proven' && mode === 'structure' ? 'in order' : status;
-  return [`${state.padEnd(8)}  second vault ${vault}  ${formatBytes(bytes)} read`];
+  return [`${formatState(status, mode === 'structure')}  second vault ${vault}  ${formatBytes(bytes)} read`];
 }
 
 function formatComparedAndRememberedLines({ compared, remembered }: VerifyResult): string[] {
@@ -43,77 +57,68 @@ function formatComparedAndRememberedLines({ compared, remembered }: VerifyResult
   return [...lines, written ? `remembered in ${file}` : `not remembered: ${file} has not changed`];
 }
 
-/** A success is only called `PROVEN` if every byte was read. */
-const SUCCESS_LABELS = {
-  structure: 'STRUCTURE_ONLY',
-  'without-chain-files': 'WITHOUT_CHAIN_FILES',
-  bytes: 'PROVEN',
-  deep: 'PROVEN',
-} as const;
+type Status = SetReport['status'];
 
-function formatOverallVerdictLine({
-  vault,
-  mode,
-  secondVault,
-  report: { status, sets, chains, members },
-}: VerifyResult): string {
+const LIST = new Intl.ListFormat('en-GB');
+
+/** Says "Verified" only if the files were read. */
+function formatSuccess({ mode, secondVault, report: { sets, chains, members, claimed } }: VerifyResult): string {
+  const what = LIST.format([
+    ...(sets.length === 0 && chains.length > 0 ? [] : [formatCount(sets.length, 'backup')]),
+    ...(chains.length === 0 ? [] : [formatCount(chains.length, 'chain')]),
+    ...(members.length === 0 ? [] : [formatCount(members.length, 'member')]),
+    ...(secondVault === undefined ? [] : ['the second vault']),
+  ]);
+  if (mode === 'structure') return `Checked only the signatures and file sizes of ${what}.`;
+  if (mode === 'without-chain-files') return `Verified ${what}, without chain files.`;
   const bytes = formatBytes([...sets, ...chains].reduce((sum, each) => sum + each.bytes, 0));
-  const extent = {
-    structure: 'no bytes were read: run it without --quick',
-    'without-chain-files': `chain files were not checked; ${bytes} read`,
-    bytes: `${bytes} read`,
-    deep: `${bytes} read and opened`,
-  }[mode];
-  const counts = [
-    ...(sets.length === 0 && chains.length > 0 ? [] : [formatProvenOutOfTotal(sets, 'backup')]),
-    ...(chains.length === 0 ? [] : [formatProvenOutOfTotal(chains, 'chain')]),
-    ...(members.length === 0 ? [] : [formatProvenOutOfTotal(members, 'member')]),
-  ];
-  // Findings about an earlier manifest, a key or a lease belong to none of the checked sets.
-  const countedStatus = getWorstFindingStatus([...sets, ...chains, ...members].flatMap((each) => each.findings));
-  const other = secondVault?.status === status ? 'its second vault' : 'other parts of the vault';
-  const rest = status === countedStatus ? '' : `, but not ${other},`;
-  const label = status === 'proven' ? SUCCESS_LABELS[mode] : status.toUpperCase();
-  return `${label}: ${counts.join(', ')}${rest} in ${vault} (${extent})`;
+  const hint = claimed.some(({ code }) => code === 'CONTENTS') ? ' Not decrypted: add --deep.' : '';
+  return `Verified ${what} (${bytes} read${mode === 'deep' ? ', contents checked' : ''}).${hint}`;
 }
 
-/** Formats how many reports are proven, such as `2 of 3 sets`. */
-const formatProvenOutOfTotal = (reports: readonly { readonly status: string }[], noun: string): string =>
-  `${reports.filter(({ status }) => status === 'proven').length} of ${formatCount(reports.length, noun)}`;
-
-const formatVerificationCaveats = (title: string, limits: readonly Limit[]): string[] =>
-  limits.length === 0 ? [] : [`${title}:`, ...limits.map(({ text }) => `          ${text}`)];
-
-function formatSetReport(
-  { set, slot, status, expired, comparisons, findings }: SetReport,
-  wasContentSkipped: boolean,
-): string[] {
-  const state = status !== 'proven' ? status : expired ? 'expired' : wasContentSkipped ? 'in order' : 'proven';
-  return [
-    `${state.padEnd(8)}  ${set}${slot === undefined ? '' : `  slot ${slot}`}`,
-    ...comparisons.map(formatComparison),
-    ...findings.map(formatFinding),
+/** `FAILED: problems in 1 of 3 backups (validator-1/3)`. */
+function formatProblems({ vault, secondVault, report }: VerifyResult): string {
+  const describe = <T extends { status: Status }>(all: readonly T[], noun: string, getName: (each: T) => string) => {
+    const names = all.filter(({ status }) => status !== 'proven').map(getName);
+    const shown = names.length > 5 ? [...names.slice(0, 5), '…'] : names;
+    return names.length === 0 ? [] : [`${names.length} of ${formatCount(all.length, noun)} (${shown.join(', ')})`];
+  };
+  const parts = [
+    ...describe(report.sets, 'backup', ({ set }) => set),
+    ...describe(report.chains, 'chain', ({ node }) => node),
+    ...describe(report.members, 'member', ({ member }) => member),
+    ...(secondVault === undefined || secondVault.status === 'proven' ? [] : ['the second vault']),
   ];
+  const what = parts.length === 0 ? `the vault ${vault}` : LIST.format(parts);
+  return report.status === 'violated' ? `FAILED: problems in ${what}.` : `UNKNOWN: could not verify ${what}.`;
 }
 
-function formatChainReport(
-  { node, status, files, orphaned, head, findings }: HistoryReport,
-  wasContentSkipped: boolean,
-): string[] {
-  const state = status !== 'proven' ? status : wasContentSkipped ? 'in order' : 'proven';
+/** The next step for each node with a backup that failed. */
+function formatIntactBackups(sets: readonly SetReport[]): string[] {
+  return [...Map.groupBy(sets, ({ set }) => set.split('/')[0])].flatMap(([node, own]) => {
+    if (!own.some(({ status }) => status === 'violated')) return [];
+    const intact = own.findLast(({ status, expired }) => status === 'proven' && !expired);
+    return intact === undefined
+      ? `Take a new backup of ${node}. \`ledgerhold status\` shows whether an older one can be restored.`
+      : `${intact.set} is intact. For the others, see docs/runbooks/set-damaged.md.`;
+  });
+}
+
+function formatSetReport({ set, slot, status, expired, comparisons }: SetReport, wasContentSkipped: boolean): string[] {
+  const state = status === 'proven' && expired ? 'expired ' : formatState(status, wasContentSkipped);
+  return [`${state}  ${set}${slot === undefined ? '' : `  ${slot}`}`, ...comparisons.map(formatComparison)];
+}
+
+function formatChainReport({ node, status, files, orphaned, head }: HistoryReport, wasContentSkipped: boolean): string {
   const blocks = head === null ? 'no blocks yet' : `blocks 0 to ${head.number}, ${head.hash}`;
   const left = orphaned === 0 ? '' : `; ${formatCount(orphaned, 'file is', 'files are')} no longer part of the chain`;
-  return [
-    `${state.padEnd(8)}  ${node}  ${formatCount(files, 'file')}, ${blocks}${left}`,
-    ...findings.map(formatFinding),
-  ];
+  return `${formatState(status, wasContentSkipped)}  ${node}  ${formatCount(files, 'file')}, ${blocks}${left}`;
 }
 
 /** Deliveries are verified from their documents, so this line is the same if no bytes are read. */
-function formatMemberReport({ member, status, receipts, proofs, totals, findings }: MemberReport): string[] {
+function formatMemberReport({ member, status, receipts, proofs, totals }: MemberReport): string {
   const objects = totals === null ? '' : `, ${formatCount(totals.objects, 'object')} there`;
-  const line = `${status.padEnd(8)}  member ${member}  ${formatCount(receipts, 'receipt')}${objects}, ${formatCount(proofs, 'proof')}`;
-  return [line, ...findings.map(formatFinding)];
+  return `${formatState(status)}  member ${member}  ${formatCount(receipts, 'delivery', 'deliveries')}${objects}, ${formatCount(proofs, 'read-back')}`;
 }
 
 function formatComparison({ lower, upper, difference, unit, scope }: Comparison): string {
@@ -121,5 +126,3 @@ function formatComparison({ lower, upper, difference, unit, scope }: Comparison)
   const holds = BigInt(difference) <= 0n ? '≤' : '>';
   return `          ${lower.component} ${lower.counter} ${lower.value} ${holds} ${upper.component} ${upper.counter} ${upper.value} (${unit}${on})`;
 }
-
-const formatFinding = ({ level, code, text }: Finding): string => `          ${level} ${code}: ${text}`;

@@ -19,10 +19,10 @@ export interface Deliverable {
   readonly asClaim?: true;
 }
 
-/** Creates the error for a vault object whose bytes have changed since they were sealed. */
+/** Creates the error for a vault object whose bytes have changed since they were stored. */
 export const createChangedObjectError = ({ key }: Pick<Deliverable, 'key'>): HistoryDamaged =>
   new HistoryDamaged(
-    `the bytes of ${key} have changed since they were sealed: they are not delivered`,
+    `the bytes of ${key} have changed since they were stored: they are not delivered`,
     'Run `ledgerhold verify --all` and restore what it names from another copy. Then deliver again.',
   );
 

@@ -75,7 +75,7 @@ export const Tombstone = z.strictObject({
 export type Tombstone = z.infer<typeof Tombstone>;
 
 /**
- * The newest manifest of a node has changed since it was sealed. A new manifest would cite it, so nothing is sealed.
+ * The newest manifest of a node has changed since it was stored. A new manifest would cite it, so nothing is sealed.
  */
 export const ChainDamaged = defineError('ChainDamaged', 'violation');
 

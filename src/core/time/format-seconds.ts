@@ -1,9 +1,9 @@
-/** `4 s`, `3 min 20 s`, `5 h 12 min`, `2 d 4 h`: the two largest units. */
+/** `4 s`, `3 min 20 s`, `5 h 12 min`, `2 days 4 h`: the two largest units. */
 export function formatSeconds(seconds: number): string {
   if (seconds > 0 && seconds < 0.9995) return `${Math.max(1, Math.round(seconds * 1000))} ms`;
   const rounded = Math.max(0, Math.round(seconds));
   const parts = [
-    [Math.floor(rounded / 86_400), 'd'],
+    [Math.floor(rounded / 86_400), rounded < 2 * 86_400 ? 'day' : 'days'],
     [Math.floor(rounded / 3600) % 24, 'h'],
     [Math.floor(rounded / 60) % 60, 'min'],
     [rounded % 60, 's'],

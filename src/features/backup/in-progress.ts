@@ -57,7 +57,7 @@ export async function markAbortedExecutionsFailed(
   const hasEndedExecution = ({ holder }: Lease) => ended.has(holder);
   const gone = status.running.find(hasEndedExecution);
   if (gone === undefined) return status;
-  const message = `its execution was stopped; the next run takes the slot over when the lease ends, at ${gone.expiresAt}`;
+  const message = `its execution was stopped; the next run takes over when the lease ends, at ${gone.expiresAt}`;
   const failed: Lease = { ...gone, state: 'failed', error: { name: EXECUTION_GONE, message } };
   return { ...status, running: status.running.filter((lease) => !hasEndedExecution(lease)), failed };
 }
@@ -98,7 +98,7 @@ async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lea
   const first = Math.min(...[...started.values()].map((time) => time.getTime()));
   const now = [...started.keys()].filter((component) => !ended.has(component));
   const step =
-    now.length > 0 ? `capturing ${now.join(', ')}` : started.size > 0 ? 'between captures, or sealing' : 'claimed';
+    now.length > 0 ? `backing up ${now.join(', ')}` : started.size > 0 ? 'between stages, or signing' : 'starting';
   return { since: started.size > 0 ? new Date(first).toISOString() : at, step };
 }
 

@@ -133,7 +133,7 @@ async function correctStaleHeldLease(vault: Vault, node: string, lease: Lease, d
   const manifest = await readOrAddFinding(damaged, getManifestKey(node, head + 1), findSealedManifest);
   if (manifest !== undefined) return { ...lease, state: 'sealed' };
   if (!isHolderProcessCertainlyDead(holder)) return lease;
-  const message = 'its process was killed; the next run takes the slot over';
+  const message = 'its process was killed; the next run takes over';
   return { ...lease, state: 'failed', error: { name: PROCESS_GONE, message } };
 }
 

@@ -136,6 +136,6 @@ export async function readWorkflowDefinition(name: 'backup' | 'chain'): Promise<
 
 export const createSlotRunningError = (slot: Slot, fence: number): SlotRunning =>
   new SlotRunning(
-    `another run is at slot ${slot} (attempt ${fence})`,
+    `another run is taking the backup for ${slot} (attempt ${fence})`,
     'Wait for it: `ledgerhold status` shows it. If its process is gone, its lease ends within 15 minutes.',
   );

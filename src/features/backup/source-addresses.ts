@@ -41,7 +41,7 @@ export const DeploymentOutdated = defineError(
   'DeploymentOutdated',
   'usage',
   (set: string, changes: readonly string[]) => [
-    `${set} was not captured from the sources in the config: ${changes.join('; ')}`,
+    `${set} was not taken from the sources in the config: ${changes.join('; ')}`,
     'Deploy the config with `npx cdk deploy --all`, and run `ledgerhold backup`. If the config is the outdated one, correct it.',
   ],
 );

@@ -21,7 +21,7 @@ import type { Check, CheckContext } from './check.ts';
 /** Checks that the newest documents of a node can be read, and that the next set can follow them. */
 export const documentsCheck: Check = {
   id: 'documents',
-  title: 'backups and leases',
+  title: 'backup history',
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     for (const node of ctx.setNodes) {

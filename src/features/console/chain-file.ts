@@ -36,6 +36,6 @@ async function* verifyChunks(chunks: AsyncIterable<Uint8Array>, key: string, sha
     hash.update(chunk);
     held = chunk;
   }
-  if (hash.digest('hex') !== sha256) throw new HistoryDamaged(`${key} has changed since it was sealed`, REMEDY);
+  if (hash.digest('hex') !== sha256) throw new HistoryDamaged(`${key} has changed since it was stored`, REMEDY);
   if (held !== undefined) yield held;
 }

@@ -67,6 +67,8 @@ export const BackupDamaged = defineError('BackupDamaged', 'violation', (damaged:
   'Run `ledgerhold verify --all`, and put back what it names from another copy. If that is impossible, as for a snapshot, run `ledgerhold prune --damaged`.',
 ]);
 
+export const describeOrder = (verdict: string): string => `order ${verdict === 'proven' ? 'verified' : 'NOT verified'}`;
+
 export const isSealedWithMoreToExport = (slotResult: SlotResult): boolean =>
   slotResult.state === 'done' && slotResult.run.outcome === 'sealed' && slotResult.run.unfinished === true;
 
@@ -81,12 +83,12 @@ export async function runBackupAndRetention(
   const run = await runAndRaiseAlarmOnError(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job));
   if ('error' in run) return { state: 'failed', errors: [run.error] };
   if (run.value.outcome === 'running') {
-    ports.log(`${node}: another process works on slot ${slot}`);
+    ports.log(`${node}: another process is taking the backup for ${slot}`);
     return { state: 'running' };
   }
   for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) ports.alarms.release(alarm, node);
   if (run.value.outcome === 'sealed')
-    ports.log(`${node}: slot ${slot} is sealed as ${run.value.set}, order ${run.value.verdict}`);
+    ports.log(`${node}: backup ${run.value.set} finished, ${describeOrder(run.value.verdict)}`);
   const errors = await runRetentionAndUpdateAlarms(job);
   return errors.length === 0 ? { state: 'done', run: run.value } : { state: 'failed', errors, run: run.value };
 }
@@ -100,7 +102,7 @@ interface SlotJob {
 
 async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signal }: SlotJob): Promise<RunResult> {
   if (await steps.isSealed(node, slot)) return { outcome: 'already' };
-  log(`${node}: slot ${slot} starts`);
+  log(`${node}: the backup for ${slot} starts`);
   return steps.backup(node, slot, signal);
 }
 

@@ -197,7 +197,7 @@ async function recordDiskFullInLease(
   await recordRefusalAsFailedLease(ports, SETS, createLeaseHolderId(), run, { name, message, remedy }).catch(
     (error: unknown) => {
       if (!isVaultDiskFullError(error)) throw error;
-      logProgress(ctx, `${run.node}: the vault has no room to record why slot ${run.slot} failed`);
+      logProgress(ctx, `${run.node}: the vault has no room to record why the backup for ${run.slot} failed`);
     },
   );
 }

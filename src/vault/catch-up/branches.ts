@@ -112,7 +112,7 @@ async function requireIntact(vault: Vault, log: ManifestLog<AnyManifest>, node: 
     : undefined;
   if (manifest !== undefined) return manifest;
   throw new CatchUpRefused(
-    `${key} in ${vault.url} is missing, or has changed since it was sealed`,
+    `${key} in ${vault.url} is missing, or has changed since it was stored`,
     'Put the original file back from another copy, and run this again.',
   );
 }

@@ -69,7 +69,7 @@ export async function readCitedRecord(vault: Vault, key: string, sha256: string)
   const record = await readDocument(vault, key, ChainRecord);
   if (record !== undefined && record.sha256 === sha256) return record;
   throw new HistoryDamaged(
-    record === undefined ? `${key} is missing` : `${key} has changed since it was sealed`,
+    record === undefined ? `${key} is missing` : `${key} has changed since it was stored`,
     'Put the original file back, from a member’s bucket or an older version of the object.',
   );
 }

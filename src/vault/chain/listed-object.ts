@@ -56,6 +56,6 @@ async function readAndCheckObjectDigest(
 
 const createDamagedError = (key: string): HistoryDamaged =>
   new HistoryDamaged(
-    `${key} is missing, or has changed since it was sealed`,
+    `${key} is missing, or has changed since it was stored`,
     'Put the original file back, from a member’s bucket or an older version of the object.',
   );

@@ -24,7 +24,7 @@ export async function verifyAgreement(vault: Vault, manifest: ChainManifest): Pr
   const { key, sha256 } = manifest.agreement;
   const found = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainAgreement));
   if (found === undefined || found.sha256 !== sha256) {
-    const text = `${key} is missing, or has changed since it was sealed`;
+    const text = `${key} is missing, or has changed since it was stored`;
     return { agreement: undefined, findings: [...findings, createViolation('EVIDENCE_CHANGED', key, text)] };
   }
   const { value: agreement } = found;

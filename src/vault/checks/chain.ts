@@ -94,7 +94,7 @@ async function findChainDamage(
       const { name, size } = record.value.file;
       findings.push(...verifySize({ key: getChainFileKey(node, name), size }, sizes));
     } else
-      findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was sealed`));
+      findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was stored`));
   }
   if (findings.length > 0) return findings;
   const toFindings = (damage: string | undefined) =>
@@ -134,7 +134,7 @@ function describeSizeMismatch(node: string, { files, bytes }: ChainState, fileSi
   const stored = fileSizes.reduce((sum, size) => sum + size, 0);
   // Files that the chain has left, or that no run has sealed yet, only add to the sum.
   const isWrong = fileSizes.length === files ? stored !== bytes : fileSizes.length > files && stored < bytes;
-  return isWrong ? `the files of ${node} have ${stored} bytes, but ${bytes} were sealed` : undefined;
+  return isWrong ? `the files of ${node} have ${stored} bytes, but ${bytes} were stored` : undefined;
 }
 
 /** Lists the files directly in the chain's folder, and jumps over its subfolders, which have several objects a run. */

@@ -201,7 +201,7 @@ const identitiesCheck: VaultCheck = {
     const identities = set?.manifest && getIdentitiesState(set.manifest);
     if (identities?.state !== 'missing') return [];
     const { error = '', why = '', remedy = '' } = identities;
-    const finding = toWarnFinding(`${id} is sealed without the node’s identities: ${why}`, remedy);
+    const finding = toWarnFinding(`${id} was stored without the node’s identities: ${why}`, remedy);
     return [{ ...finding, alarm: 'IDENTITIES_MISSING', code: error }];
   },
 };

@@ -76,7 +76,7 @@ async function checkSet(node: CheckedNode, seq: number, ports: InspectorPorts): 
     status,
     rejection: rejection && {
       ...rejection,
-      text: `${id}${rejection.cause === 'other-source' ? ' was not captured from the sources in the config' : ''}: ${rejection.text}`,
+      text: `${id}${rejection.cause === 'other-source' ? ' was not taken from the sources in the config' : ''}: ${rejection.text}`,
     },
     doubt: snapshots.find(({ level }) => level === 'unknown')?.text,
   };
@@ -123,7 +123,7 @@ export async function listSourceChanges(
   return [...(await readSourceAddressesFromReceipts(vault, manifest))].flatMap(([component, captured]) => {
     const named = configured.get(component);
     if (named === undefined || !areAddressesKnownToDiffer(captured, named)) return [];
-    return [`${component} was captured from ${captured}, but the config names ${named}`];
+    return [`${component} was taken from ${captured}, but the config names ${named}`];
   });
 }
 

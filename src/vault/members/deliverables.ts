@@ -218,6 +218,6 @@ async function readVerifiedBytes(
 
 const createDamagedError = (key: string): HistoryDamaged =>
   new HistoryDamaged(
-    `${key} is missing, or has changed since it was sealed: nothing after it is delivered`,
+    `${key} is missing, or has changed since it was stored: nothing after it is delivered`,
     'Run `ledgerhold verify --all` and restore what it names from another copy.',
   );

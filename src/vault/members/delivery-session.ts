@@ -203,7 +203,7 @@ export class MemberDeliverySession {
     }
   }
 
-  /** The bytes of an object. Fails with `HistoryDamaged` if they have changed since they were sealed. */
+  /** The bytes of an object. Fails with `HistoryDamaged` if they have changed since they were stored. */
   async *#readVerifiedBytes(item: Deliverable, onError: (error: unknown) => void): AsyncGenerator<Uint8Array> {
     // These bytes were checked when they were read.
     if (item.bytes !== undefined) return yield item.bytes;

@@ -36,7 +36,7 @@ export const SetShrunk = defineError(
   'SetShrunk',
   'refused',
   (node: string, fact: string, now: string, before: string) => [
-    `${fact} of ${node} is only ${now}, but was ${before}; no backup was sealed, because a restore would take it for the newest state`,
+    `${fact} of ${node} is only ${now}, but was ${before}; no backup was stored, because a restore would take it for the newest state`,
     'If this is a new node, restore the newest backup into it first. If the rest is really not needed any more, run once with `--reason config-change`.',
   ],
 );
@@ -181,7 +181,7 @@ function assertNotViolated(verdict: Verdict): void {
 
 const createOrderError = (violations: readonly string[]) =>
   new OrderViolated(
-    `no backup was sealed: ${violations.join('; ')}`,
+    `no backup was stored: ${violations.join('; ')}`,
     'Do not restore from these files. Run the backup again; if it happens again, look for a second writer or a restored database.',
   );
 

@@ -143,7 +143,7 @@ async function readAndVerifyCitedReceipts(vault: Vault, manifest: Manifest, find
       [end, read?.end],
     ] as const) {
       if (read === undefined || found?.sha256 === cited.sha256) continue;
-      const text = found === undefined ? `${cited.key} is missing` : `${cited.key} has changed since it was sealed`;
+      const text = found === undefined ? `${cited.key} is missing` : `${cited.key} has changed since it was stored`;
       findings.push(createViolation(found === undefined ? 'RECEIPT_MISSING' : 'RECEIPT_CHANGED', cited.key, text));
     }
     pairs.set(component, { start: read?.start, end: read?.end });

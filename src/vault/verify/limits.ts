@@ -55,20 +55,16 @@ export function listUnverifiableClaims(
     [
       unexpiredManifests.length > 0 && depth !== 'opened',
       'CONTENTS',
-      'what encrypted artifacts hold, and the positions in receipts: `--deep` opens and compares them',
+      'the contents of encrypted files: `--deep` decrypts and checks them',
     ],
-    [
-      sets.length > 0,
-      'NOTES',
-      'what receipts, manifests and tombstones say for people: sources, versions, notes, facts, what was removed',
-    ],
-    [sets.length > 0, 'ACTS', 'how drills went, who restored, and holds and takeovers, if there are any'],
+    [sets.length > 0, 'NOTES', 'the addresses, versions and notes recorded with each backup'],
+    [sets.length > 0, 'ACTS', 'the records of restore tests, restores, holds and takeovers'],
     [isInSnapshot, 'SNAPSHOTS', 'that the snapshots exist, and their positions: only RDS has them'],
     [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names. `--deep` looks for them'],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
-    [chains.length > 0, 'RUNS', 'what runs over a chain say of themselves, such as where they began'],
+    [chains.length > 0, 'RUNS', 'the records of each chain export, such as its first block'],
     [members.length > 0, 'REGISTRY', 'the newest settings of members: they are not signed'],
-    [members.length > 0, 'COPIES', 'what lies at members now: each can verify its own copy'],
+    [members.length > 0, 'COPIES', 'that members still have their copies: each can verify its own'],
   );
 }
 
@@ -85,13 +81,13 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
   return selectApplicableLimits(
     [older > 0, 'SETS', `${formatCount(older, 'other backup')}, except the manifests: \`--all\` verifies them`],
     [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a backup verifies them'],
-    [!isRead, 'BYTES', 'the bytes of artifacts and chain files: `verify` without `--quick` reads them'],
+    [!isRead, 'BYTES', 'the contents of backups and chain files: `verify` without `--quick` reads them'],
     [files > 0, 'CHAIN_FILES', `${formatCount(files, 'chain file')}: \`--all\` reads them`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],
     [
       isRead && chainFiles && unsealed.length > 0,
       'SEALS',
-      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` proves it`,
+      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` verifies it`,
     ],
     [isRead && records > 0, 'RECORDS', `${formatCount(records, 'file')} under ledgers/: \`--all\` reads them`],
     [hasLightning, 'LIGHTNING', 'the entries under lightning/: `lightning ship` checks them'],

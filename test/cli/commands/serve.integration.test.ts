@@ -28,7 +28,7 @@ test('--json logs one object a line, and keeps the result on stdout', async () =
   const time = expect.stringMatching(/^\d{4}-.*Z$/);
   expect(parseLog(stderr)).toEqual(
     expect.arrayContaining([
-      { time, level: 'info', node: 'consortium', message: expect.stringMatching(/: slot .* starts$/) },
+      { time, level: 'info', node: 'consortium', message: expect.stringMatching(/: the backup for .* starts$/) },
       { time, level: 'warn', node: 'consortium', message: expect.stringMatching(/: RUN_FAILED raised/) },
     ]),
   );

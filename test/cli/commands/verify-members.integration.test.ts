@@ -35,16 +35,13 @@ describe('verify of a vault with members', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test.each(['of the newest', '--quick', '--all'])(
-    'prints a line per member, and how many are verified: %s',
-    async (how) => {
-      const { exit, stdout } = await prove(...(how.startsWith('--') ? [how] : []));
-      expect(stdout).toMatch(/^proven {4}member bank-a {2}1 receipt, 12 objects there, 1 proof$/m);
-      expect(stdout).toMatch(/^proven {4}member bank-b {2}1 receipt, 12 objects there, 0 proofs$/m);
-      expect(stdout).toContain('1 of 1 chain, 2 of 2 members in');
-      expect(exit).toBe(0);
-    },
-  );
+  test.each(['of the newest', '--quick', '--all'])('prints a line per member with --verbose: %s', async (how) => {
+    const { exit, stdout } = await prove('--verbose', ...(how.startsWith('--') ? [how] : []));
+    expect(stdout).toMatch(/^verified {2}member bank-a {2}1 delivery, 12 objects there, 1 read-back$/m);
+    expect(stdout).toMatch(/^verified {2}member bank-b {2}1 delivery, 12 objects there, 0 read-backs$/m);
+    expect(stdout).toMatch(/^(Verified|Checked only .* of) 1 chain and 2 members/);
+    expect(exit).toBe(0);
+  });
 
   test('reports a member’s problem in its line and in the verdict, and exits with 1', async () => {
     const whole = await readFile(join(cwd, receipt));
@@ -53,9 +50,8 @@ describe('verify of a vault with members', () => {
     const json = (await prove('--json')).json();
     await writeFile(join(cwd, receipt), whole);
     expect(stdout).toMatch(
-      /^violated {2}member bank-b {2}1 receipt, 0 proofs\n {10}violation DOCUMENT_DAMAGED: deliveries\/bank-b\/00000001.json/m,
+      /^FAILED: problems in 1 of 2 members \(bank-b\)\.\n {2}violation DOCUMENT_DAMAGED: deliveries\/bank-b\/00000001.json/m,
     );
-    expect(stdout).toContain('VIOLATED: 1 of 1 chain, 1 of 2 members');
     expect(exit).toBe(1);
     expect(json).toMatchObject({
       code: 'VIOLATED',

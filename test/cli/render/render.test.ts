@@ -50,7 +50,7 @@ describe('units', () => {
     [200, '3 min 20 s'],
     [3600, '1 h'],
     [18_720, '5 h 12 min'],
-    [90_000, '1 d 1 h'],
+    [90_000, '1 day 1 h'],
   ])('%d seconds are %s', (seconds, text) => expect(formatSeconds(seconds)).toBe(text));
 
   test('an age is computed from the given clock, even if that is behind', () => {

@@ -10,10 +10,10 @@ test('a finished backup is logged as finished, even if retention then failed', (
     end: { state: 'failed', errors: [new Error('no right')], run },
   } as const;
   const [text] = formatServedSlots([served]);
-  expect(text).toMatch(/^bank: slot \S+ is sealed as bank\/3, .* failed: .*no right/);
+  expect(text).toMatch(/^bank: the backup for \S+ finished as bank\/3, .* failed: .*no right/);
   expect(toServeJson({ slots: [served], failures: [] })).toMatchObject({
     nodes: [{ state: 'failed', set: 'bank/3', errors: [{}] }],
   });
   const failed = { ...served, end: { state: 'failed', errors: [new Error('no room')] } } as const;
-  expect(formatServedSlots([failed])[0]).toMatch(/slot \S+ failed: .*no room/);
+  expect(formatServedSlots([failed])[0]).toMatch(/backup for \S+ failed: .*no room/);
 });

@@ -92,7 +92,7 @@ describe('a chain file', () => {
     const { vault, key, download } = await openFirstFile();
     expect(await download()).toEqual(Buffer.from(vault.objects.get(key)!));
     vault.overwrite(key, vault.objects.get(key)!.toReversed());
-    await expect(download()).rejects.toThrow(/has changed since it was sealed/);
+    await expect(download()).rejects.toThrow(/has changed since it was stored/);
     await vault.remove(key);
     await expect(download()).rejects.toThrow(/has no object/);
   });

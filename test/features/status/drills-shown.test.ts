@@ -42,7 +42,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
     inProgress: undefined,
     leftDatabases: { answer: [] },
   };
-  const rows = formatNodeStatus(node, now).filter((line) => line.includes('drill'));
+  const rows = formatNodeStatus(node, now).filter((line) => /^ +(restore|later) test /.test(line));
   return { rows: rows.map((row) => row.trim().replaceAll(/ +/g, ' ')), json: toNodeStatusJson(node) };
 }
 
@@ -52,8 +52,8 @@ const wrong = [step('open identities', 'failed', 'it is cut')];
 test('an inconclusive restore test does not hide the previous one and its failure', async () => {
   const { rows, json } = await shown({ outcome: 'failed', steps: wrong }, { outcome: 'unknown', steps: quota });
   expect(rows).toEqual([
-    'drill failed, toy-1/1, 2 d ago: open identities: it is cut',
-    'later drill unknown, toy-1/1, 1 d ago: restore the snapshots: InstanceQuotaExceeded',
+    'restore test failed, toy-1/1, 2 days ago: open identities: it is cut',
+    'later test unknown, toy-1/1, 1 day ago: restore the snapshots: InstanceQuotaExceeded',
   ]);
   expect(json).toMatchObject({ drill: { outcome: 'failed' }, laterDrill: { outcome: 'unknown' } });
 });
@@ -61,17 +61,17 @@ test('an inconclusive restore test does not hide the previous one and its failur
 test('a conclusive restore test replaces earlier ones', async () => {
   const drills = [{ outcome: 'failed', steps: wrong } as const, { outcome: 'unknown' } as const];
   const { rows } = await shown(...drills, { outcome: 'passed', set: 2 });
-  expect(rows).toEqual(['drill passed, toy-1/2, 1 d ago, recovery took 10 min']);
+  expect(rows).toEqual(['restore test passed, toy-1/2, 1 day ago, recovery took 10 min']);
 });
 
 test('of several inconclusive restore tests, the newest is shown', async () => {
   const { rows } = await shown({ outcome: 'unknown' }, { outcome: 'unknown', steps: quota, set: 2 });
-  expect(rows).toEqual(['drill unknown, toy-1/2, 1 d ago: restore the snapshots: InstanceQuotaExceeded']);
+  expect(rows).toEqual(['restore test unknown, toy-1/2, 1 day ago: restore the snapshots: InstanceQuotaExceeded']);
 });
 
 test('says what a restore test did not decrypt, and whether it restored nothing', async () => {
   const steps = [step('open app', 'passed', '2 GB'), step('open identities', 'unknown', 'not opened: no right')];
   const { rows, json } = await shown({ outcome: 'passed', steps, restored: false });
-  expect(rows).toEqual(['drill passed, toy-1/1, 1 d ago, nothing was restored, not opened: identities']);
+  expect(rows).toEqual(['restore test passed, toy-1/1, 1 day ago, nothing was restored, not opened: identities']);
   expect(json).toMatchObject({ drill: { notOpened: ['identities'] } });
 });

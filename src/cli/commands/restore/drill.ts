@@ -32,7 +32,7 @@ export function define(command: Command, act: HandlerFactory): void {
       'with --start: answers with 2xx when the node is healthy; default: the command exits with 0',
     )
     .option('--stay <time>', 'with --healthy: how long the node must stay healthy; default: 60 seconds')
-    .option('--set <set>', 'node/number, a number, a slot, or latest (the default)')
+    .option('--set <set>', 'node/number, a number, a scheduled time, or latest (the default)')
     .option('--node <name>', 'the node to test, if there are several')
     .option('--dir <folder>', 'for the restored data; default: the system’s folder for temporary files')
     .option(...JOBS_OPTION)

@@ -31,7 +31,7 @@ export function defineExtractComponentCommand(command: Command, act: HandlerFact
       '--to <file|time|folder>',
       'the file for --only, or the new folder for a stored state; with plan: the latest time of the backup, such as 2026-11-21T08:00, by default in the config’s time zone; with apply of a chain: a new data directory',
     )
-    .option('--set <set>', 'node/number, a number, a slot, or latest; default: the newest good one')
+    .option('--set <set>', 'node/number, a number, a scheduled time, or latest; default: the newest good one')
     .option('--node <name>', 'the node, if there are several')
     .option(...IDENTITY_OPTION)
     .option(...NO_RECORD_OPTION)

@@ -7,7 +7,7 @@ import { parseSlot } from '../../../features/shared/nodes.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import type { ExitCode } from '../../exit-codes.ts';
-import { formatNodeBackup } from '../../render/sets/backup.ts';
+import { formatNodeBackup, formatSetBackupDetails } from '../../render/sets/backup.ts';
 import { createCaptureProgress } from '../../render/sets/capture-progress.ts';
 
 interface Options {
@@ -58,5 +58,6 @@ export async function runBackupCommand(
     data: toNodeBackupJson(result),
     schema: NodeBackupJson,
     text: [...formatNodeBackup(result), ...(hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : [])],
+    details: result.kind === 'set' ? formatSetBackupDetails(result.set) : [],
   };
 }

@@ -4,7 +4,7 @@ import { importDumps } from '../../../features/backup/import/import-dumps.ts';
 import { SetBackupJson, toSetBackupJson } from '../../../features/backup/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { formatSetBackup } from '../../render/sets/backup.ts';
+import { formatSetBackup, formatSetBackupDetails } from '../../render/sets/backup.ts';
 import { createCaptureProgress } from '../../render/sets/capture-progress.ts';
 import { BACKUP_EXITS } from './backup.ts';
 
@@ -34,6 +34,7 @@ async function runImportDumps(cli: CliContext, options: Options, args: readonly 
     data: toSetBackupJson(result),
     schema: SetBackupJson,
     text: formatSetBackup(result),
+    details: formatSetBackupDetails(result),
   };
 }
 

@@ -7,10 +7,11 @@ import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
 /** The first line of a backup's result, for sets and chains alike. */
-export function formatBackupHeading({ outcome, manifest, vault }: ChainBackup | SetBackup): string {
+export function formatBackupHeading({ outcome, manifest }: ChainBackup | SetBackup, summary: string): string {
   const { node, seq, slot } = manifest.value;
-  const done = outcome === 'sealed' ? 'Sealed' : 'Nothing to do: this slot is sealed as';
-  return `${done} ${node}/${seq}, slot ${slot}, in ${vault.url}`;
+  return outcome === 'sealed'
+    ? `Backup ${node}/${seq} finished: ${summary}`
+    : `Nothing to do: the backup for ${slot} exists already, as ${node}/${seq}`;
 }
 
 export function formatChainBackup(backup: ChainBackup): string[] {
@@ -19,7 +20,7 @@ export function formatChainBackup(backup: ChainBackup): string[] {
   const agreed = files[0]?.evidence.answers.filter(({ outcome }) => outcome === 'agrees');
   const kept = orphaned.length === 1 ? 'it is kept' : 'they are kept';
   return [
-    formatBackupHeading(backup),
+    formatBackupHeading(backup, `stored in ${backup.vault.url}`),
     ...formatTable([
       ['  exported', formatExportedFilesSummary(backup)],
       ...(agreed === undefined ? [] : [['  agreed by', agreed.map(({ validator }) => validator).join(', ')]]),

@@ -3,10 +3,11 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { TrackFiles } from '../../../features/verify/threads.ts';
 import type { CliContext } from '../../command.ts';
 
-/** Shows a progress bar for each chain file. */
+/** Shows the progress of each chain file. Without `--verbose`, several files share one line. */
 export const createFileProgressTracker =
   (cli: CliContext): TrackFiles =>
   async (files) => {
+    if (files.length > 1 && cli.flags.verbose !== true) return trackAsOneTask(cli, files.length);
     const view = await cli.progress(files);
     return {
       onStart: (file) => view.begin(file),
@@ -16,3 +17,21 @@ export const createFileProgressTracker =
       close: () => view.close(),
     };
   };
+
+async function trackAsOneTask(cli: CliContext, count: number): ReturnType<TrackFiles> {
+  const name = `reading ${count} chain files`;
+  const view = await cli.progress([name]);
+  let done = 0;
+  const update = () => view.update(name, { bytes: 0, message: `${done} verified` });
+  view.begin(name);
+  return {
+    onStart: update,
+    onProgress: update,
+    onVerified: () => {
+      done += 1;
+      update();
+    },
+    onFailed: update,
+    close: () => view.close(),
+  };
+}

@@ -7,7 +7,7 @@ import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts'
 const FENCE_TITLES: Readonly<Record<FenceEvidence['state'], string>> = {
   fenced: 'The old node cannot act with its keys any more:',
   active: 'Another node can still act with the same keys. `restore apply` refuses until it is stopped:',
-  unproved: 'Nothing proves that the old node is stopped, so `restore apply` needs --fenced:',
+  unproved: 'Nothing shows that the old node is stopped, so `restore apply` needs --fenced:',
 };
 
 export const formatNodeRestoreDryRun = ({ plan, fence }: NodePreviewed): string[] => [

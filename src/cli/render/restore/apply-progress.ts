@@ -6,7 +6,7 @@ import type { CliContext } from '../../command.ts';
 import { computeRate, type ShownProgress } from '../progress.ts';
 
 const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
-  checked: 'restored under a temporary name, and matches the capture',
+  checked: 'restored under a temporary name, and matches the backup',
   'found-checked': 'found restored and checked by an earlier attempt',
   'found-in-place': 'found in place',
   'in-place': 'in place',

@@ -16,7 +16,7 @@ const STEP_TEXTS: Readonly<Record<CopyStep['next'], string>> = {
 
 export const formatRdsRestoreDryRun = ({ plan, copies, old, databases }: RdsPreviewed): string[] => [
   findEarliestRestorePoint(plan) === undefined
-    ? `${plan.set} is valid, and its snapshots have not changed since the seal. Nothing was changed.`
+    ? `${plan.set} is valid, and its snapshots have not changed since the backup. Nothing was changed.`
     : 'The transaction logs reach the planned times. Nothing was changed.',
   ...copies.map(({ component, identifier, step }) => `  ${component}: ${identifier} ${STEP_TEXTS[step.next]}`),
   ...old.flatMap(({ instance, clients }) => clients.map(({ text }) => `  the old ${instance} is in use by ${text}`)),

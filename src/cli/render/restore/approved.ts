@@ -3,7 +3,7 @@ import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 
 export const formatApproval = (plan: RestorePlan, { by, until }: RestoreEntry): string[] => [
   `This restore of ${plan.node} is approved until ${until}, by ${by}`,
-  `  from ${plan.set}, sealed ${plan.sealedAt}`,
+  `  from ${plan.set}, taken ${plan.sealedAt}`,
   ...plan.components.flatMap(({ component, target }) =>
     target.kind === 'file' ? [] : [`  ${component}: ${describeTarget(target)}`],
   ),

@@ -4,7 +4,7 @@ import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
-  passed: 'passed its restore test: what comes back is what was captured',
+  passed: 'passed its restore test: what comes back is what was backed up',
   failed: 'FAILED its restore test',
   unknown: 'could not be tested',
 };

@@ -1,6 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
-import { describeByteCheck } from '../../../features/restore/plan/json.ts';
 import type { NodePlanResult } from '../../../features/restore/plan/node/plan.ts';
 import {
   APPROVAL_TITLE,
@@ -28,16 +27,16 @@ export function formatNodePlan(result: NodePlanResult): string[] {
   const at = findEarliestRestorePoint(plan);
   return [
     at === undefined
-      ? `Restore of ${plan.node} from ${set}, sealed ${sealedAt} (${formatTimeAgo(sealedAt, now)})`
+      ? `Restore of ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`
       : `Restore of ${plan.node} to ${at} (${formatTimeAgo(at, now)}), by transaction logs`,
     ...formatTable([
       ['  vault', plan.vault],
       ...(at === undefined
         ? [
             ['  manifest', manifest],
-            ['  bytes', describeByteCheck(full)],
+            ['  files', full ? 'verified' : 'verified during the restore'],
           ]
-        : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
+        : [['  settings', `of the databases: from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
       ['  usable until', until],
       ...(drill
         ? [

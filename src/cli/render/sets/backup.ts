@@ -1,5 +1,4 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
@@ -14,20 +13,24 @@ export function formatNodeBackup(backup: NodeBackup): string[] {
 }
 
 export function formatSetBackup(backup: SetBackup): string[] {
-  const { value: manifest, sha256 } = backup.manifest;
-  const { waves, spreadSeconds, components, verdict } = manifest;
+  const { value: manifest } = backup.manifest;
+  const { verdict } = manifest;
+  const order = verdict.status === 'proven' ? 'order verified' : 'order NOT verified';
   return [
-    formatBackupHeading(backup),
+    formatBackupHeading(backup, `${formatBytes(getSetBytes(manifest))}, ${order}`),
     ...formatTable([
-      ['  order', waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['  spread', formatSeconds(spreadSeconds)],
-      ['  stored', `${formatBytes(getSetBytes(manifest))} in ${formatCount(components.length, 'component')}`],
-      ...verdict.comparisons.map((comparison) => ['  position', formatComparison(comparison)]),
-      ['  verdict', verdict.status],
-      ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  unproven', reason]) : []),
+      ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  because', reason]) : []),
       ...buildAbsentIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
-      ['  manifest', sha256],
     ]),
     ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted : []),
   ];
 }
+
+export const formatSetBackupDetails = ({ vault, manifest: { value, sha256 } }: SetBackup): string[] =>
+  formatTable([
+    ['  vault', vault.url],
+    ['  order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
+    ['  started within', formatSeconds(value.spreadSeconds)],
+    ...value.verdict.comparisons.map((comparison) => ['  position', formatComparison(comparison)]),
+    ['  manifest', sha256],
+  ]);

@@ -41,7 +41,7 @@ function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, 
     '',
     `${node.name}  ${protocol.title}`,
     ...plan.waves.flatMap((wave, index) => [
-      `  wave ${index + 1}${index === 0 ? '' : `, when all of wave ${index} have ended`}`,
+      `  stage ${index + 1}${index === 0 ? '' : `, when stage ${index} has ended`}`,
       ...formatTable(
         wave.map((component) => [`    ${component}`, calls.get(component) ?? '', plan.reasons[component] ?? '']),
       ),

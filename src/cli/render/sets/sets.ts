@@ -6,7 +6,7 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ListedSet, SetList } from '../../../features/status/sets/list.ts';
 
-const HEADER = ['SET', 'SLOT', 'SEALED', 'RECORDED', 'SIZE', 'REASON', 'SIGNATURE'];
+const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
 
 export function formatSetList(list: SetList, now: Date): string[] {
   const { vault, sets } = list;
@@ -16,7 +16,7 @@ export function formatSetList(list: SetList, now: Date): string[] {
     ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
     ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`] : [])),
-    `${formatCount(sets.length, 'backup')} in ${vault}. This list is not verified: \`ledgerhold verify\` does that.`,
+    `${formatCount(sets.length, 'backup')} in ${vault}. Their files were not read: \`ledgerhold verify\` does that.`,
   ];
 }
 
@@ -34,7 +34,7 @@ function buildSetTableRow(set: ListedSet, now: Date): string[] {
     formatTimeAgo(value.sealedAt, now),
     set.state === 'expired'
       ? `expired${set.isStillStored ? ', still stored' : ''}`
-      : `${value.verdict.status}${formatAbsentIdentitiesSuffix(value)}`,
+      : `${value.verdict.status === 'proven' ? 'verified' : 'not verified'}${formatAbsentIdentitiesSuffix(value)}`,
     formatBytes(getSetBytes(value)),
     value.reason,
     set.signature ?? '',

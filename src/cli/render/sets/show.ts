@@ -23,8 +23,8 @@ export function formatSetDetails(set: SetDetails, now: Date): string[] {
       ...buildSealRows(set, now),
       ['state', set.tombstone === undefined ? 'kept' : `expired: ${set.tombstone.value.reasons.join('; ')}`],
       ['order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['spread', `${formatSeconds(value.spreadSeconds)} from the first capture’s start to the last one’s`],
-      ['verdict', value.verdict.status],
+      ['spread', `${formatSeconds(value.spreadSeconds)} between the starts of the first and the last component`],
+      ['order check', value.verdict.status === 'proven' ? 'passed' : value.verdict.status],
       ...buildAbsentIdentitiesRows(value),
       ...buildSignerRows(set),
       // The facts of a component, `component.name`, are shown with its receipt.
@@ -59,8 +59,8 @@ export function formatChainBackup(backup: ChainBackupDetails, now: Date): string
 const NOT_VERIFIED = 'This comes from the backup itself, and is not verified: `ledgerhold verify` does that.';
 
 const buildSealRows = ({ id, manifest: { value } }: SetDetails | ChainBackupDetails, now: Date): string[][] => [
-  ['set', `${id}, sealed ${value.sealedAt} (${formatTimeAgo(value.sealedAt, now)})`],
-  ['slot', `${value.slot}, attempt ${value.fence}, reason ${value.reason}`],
+  ['backup', `${id}, finished ${value.sealedAt} (${formatTimeAgo(value.sealedAt, now)})`],
+  ['scheduled', `${value.slot}, attempt ${value.fence}, reason ${value.reason}`],
 ];
 
 const buildSignerRows = ({ manifest, signature }: SetDetails | ChainBackupDetails): string[][] => [

@@ -21,10 +21,10 @@ export function formatOverdueSuffix({ overdue, lastFailure }: Pick<NodeStatus, '
 }
 
 export const formatActiveRun = ({ slot, fence, at }: Lease, now: Date): string =>
-  `slot ${slot}, attempt ${fence}, last heartbeat ${formatTimeAgo(at, now)}`;
+  `backup for ${slot}, attempt ${fence}, last heartbeat ${formatTimeAgo(at, now)}`;
 
 export const formatFailedRun = ({ slot, at, error }: Lease, now: Date): string =>
-  `slot ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}: ${error?.message}`;
+  `backup for ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}: ${error?.message}`;
 
 /** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
 export function formatDrill(drill: DrillRecord, now: Date): string {

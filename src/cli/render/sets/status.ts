@@ -1,3 +1,4 @@
+import { formatCount } from '../../../core/format-count.ts';
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getAgeWarning } from '../../../core/restore/set-age.ts';
 import { describeTakeover } from '../../../core/restore/takeover.ts';
@@ -31,7 +32,16 @@ export function formatNetworkStatus(result: NetworkStatus): string[] {
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
     formatNotChecked(assessment),
   ].filter((lines) => lines.length > 0);
-  return [`${result.network}, in ${result.vault}`, ...sections.flatMap((lines) => ['', ...lines])];
+  return [
+    formatVerdict(assessment),
+    `${result.network}, in ${result.vault}`,
+    ...sections.flatMap((lines) => ['', ...lines]),
+  ];
+}
+
+function formatVerdict({ needsAttention, recovery }: NetworkStatus['assessment']): string {
+  const restorable = recovery.filter((each) => each.restorable === 'yes').length;
+  return `${needsAttention ? 'NEEDS ATTENTION: ' : ''}${restorable} of ${formatCount(recovery.length, 'node')} can be restored.`;
 }
 
 export const formatNodeStatus = (node: NodeStatus, now: Date): string[] => [
@@ -51,7 +61,7 @@ function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {
       'last backup',
       `${node.node}/${last.value.seq}, ${formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
     ],
-    ['recorded', `order ${last.value.verdict.status}`],
+    ['order', last.value.verdict.status === 'proven' ? 'verified' : 'NOT verified'],
     ['age', age && getAgeWarning(age)],
     ['upgraded', node.upgraded],
     ...buildAbsentIdentitiesRows(last.value),
@@ -93,8 +103,8 @@ function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
     ['restored', restored && describeRestoreEntry(restored)],
     ...renderLeftoverRows(leftDatabases.answer),
     ['left over', formatUnknownReasonIfAny(leftDatabases.unasked)],
-    ['drill', drill === undefined ? NO_DRILL : formatDrill(drill, now)],
-    ['later drill', laterDrill && formatDrill(laterDrill, now)],
+    ['restore test', drill === undefined ? NO_DRILL : formatDrill(drill, now)],
+    ['later test', laterDrill && formatDrill(laterDrill, now)],
   ];
 }
 

@@ -110,7 +110,4 @@ async function resolvesWithinSeconds(ended: Promise<unknown>, seconds: number): 
 }
 
 const createUnknownHandleError = (handle: string): CaptureFailed =>
-  new CaptureFailed(
-    `this process has no capture ${handle}`,
-    'Run the backup again; a new attempt takes the slot over.',
-  );
+  new CaptureFailed(`this process has no capture ${handle}`, 'Run the backup again; a new attempt takes over.');

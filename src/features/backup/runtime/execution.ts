@@ -215,5 +215,5 @@ function cloneAsJsonWithinSizeLimit(valueLabel: string, value: unknown): unknown
 const createStepTimeoutError = (state: string, seconds: number) =>
   new StepTimedOut(
     `"${state}" did not end within ${seconds} s`,
-    'Find out what it waited for, and run again: a new attempt takes the slot over.',
+    'Find out what it waited for, and run again: a new attempt takes over.',
   );

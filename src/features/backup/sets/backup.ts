@@ -86,7 +86,7 @@ export async function backUpSetNodeLocally(
   for (const warning of configWarnings) warn(warning);
   const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
-  for (const fact of missingFacts) warn(`the backup is sealed without some facts of the network: ${fact}`);
+  for (const fact of missingFacts) warn(`the backup was stored without some facts of the network: ${fact}`);
   const risks = [...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
   for (const risk of risks) warn(risk);
   const warnings = [...configWarnings, ...missingFacts, ...risks];

@@ -110,7 +110,7 @@ export const SetNotProven = defineError('SetNotProven', 'unknown', (set: string,
 
 /** The restored data differs from what was captured. */
 export const RestoredDiffers = defineError('RestoredDiffers', 'violation', (what: string, why: string) => [
-  `the restored ${what} is not what was captured: ${why}`,
+  `the restored ${what} is not what was backed up: ${why}`,
   'Use another backup. The node’s databases have not changed.',
 ]);
 

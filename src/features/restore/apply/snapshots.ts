@@ -176,7 +176,7 @@ async function assertSourceAvailable(target: RdsTarget, { copies, readLogWindow 
   if (found === undefined) throw new SnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new SnapshotGone(id, `its status is ${found.status}`);
   if (!matchesSnapshotReferenceTags(target, found.tags))
-    throw new SnapshotGone(id, 'its tags have changed since it was sealed');
+    throw new SnapshotGone(id, 'its tags have changed since it was stored');
 }
 
 async function assertTimeWithinLogWindow(

@@ -68,7 +68,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
     value: requireValidSetAndGetProtocol(set, false),
     text: 'signature, chain, order and receipts',
   });
-  const restoreProtocol = await runStep('prove the set', runSetValidationStep, began);
+  const restoreProtocol = await runStep('verify the backup', runSetValidationStep, began);
   if (restoreProtocol !== undefined) await restoreAndCheckInTemporaryServers(set, restoreProtocol, runStep, options);
   const { network } = set.manifest.value;
   return {
@@ -100,7 +100,7 @@ async function restoreAndCheckInTemporaryServers(
     for (const { artifact, spec } of parts) {
       if (artifact.content in VOLUME_CONTENTS) continue;
       if (restoreProtocol.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
-      const server = await runStep('start a server of its own', async () => {
+      const server = await runStep('start a temporary server', async () => {
         const value = await options.startServer(spec);
         return { value, text: value.title };
       });
@@ -132,7 +132,7 @@ async function restoreAndCheckInTemporaryServers(
     }
     await runStep('check positions and identity', async () => {
       assertReadingsMatchCaptureAndInvariants(set.report.set, restored, restoreProtocol, false);
-      return { value: undefined, text: 'as recorded at the capture, and within the ledger’s consistency rules' };
+      return { value: undefined, text: 'as recorded in the backup, and within the ledger’s consistency rules' };
     });
     if (options.start === undefined) return;
     const start = { ...options.start, findHealthProblem: set.proof.protocol?.restore.findHealthProblem };

@@ -63,7 +63,7 @@ export function toRestorePlanJson(result: RestorePlanResult): Json<typeof Restor
 }
 
 /** Says whether the set's bytes were verified. Both texts are values of the JSON. */
-export const describeByteCheck = (wasEveryByteVerified: boolean): Json<typeof NodePlanJson>['bytes'] =>
+const describeByteCheck = (wasEveryByteVerified: boolean): Json<typeof NodePlanJson>['bytes'] =>
   wasEveryByteVerified ? 'proved' : 'not read; apply proves them while it restores';
 
 function toNodePlanJson(result: NodePlanResult): Json<typeof NodePlanJson> {

@@ -57,7 +57,7 @@ describe('a witness on one machine', () => {
     });
     const args = ['verify', '--vault', shareOf('bank-a'), '--public-key', 'public-key.pem', '--no-chain-files'];
     const { stdout } = await runCli(args, { cwd: fixture.cwd });
-    expect(stdout).toMatch(/^WITHOUT_CHAIN_FILES: 1 of 1 chain in .* \(chain files were not checked; 0 B read\)$/m);
+    expect(stdout).toMatch(/^Verified 1 chain, without chain files\.$/m);
   });
 
   test.each([

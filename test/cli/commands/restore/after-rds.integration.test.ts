@@ -59,7 +59,7 @@ describe('after a restore in RDS', () => {
     await network.editConfig('rds: ledger', 'rds: ledger-bank-1');
     const { stdout } = await network.cli('doctor');
     expect(stdout).not.toContain('SourceReplaced');
-    expect(stdout).toContain('bank/1 was not captured from the sources in the config');
+    expect(stdout).toContain('bank/1 was not taken from the sources in the config');
   });
 
   test('--undo lets backups use the old instance again, and refuses the restored one', async () => {

@@ -121,7 +121,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
   test('has all databases as of the stop, and restarts the writers during the dumps', async () => {
     expect(await writes()).toBe(true);
     const { exit, stdout, stderr } = await cli('backup');
-    expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Sealed node-1/'), expect.anything()]);
+    expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Backup node-1/'), expect.anything()]);
     const stoppedAt = (await readFile(join(cwd, 'height'), 'utf8')).trim();
     const { signed } = (await cli('show', 'latest', '--json')).json() as { signed: { facts: Record<string, string> } };
     expect(signed.facts).toMatchObject({
@@ -234,13 +234,13 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     test('takes one snapshot with verified positions, and restores it once', async () => {
       const made = created();
       const { exit, stdout, stderr } = await inRds('backup');
-      const set = /Sealed node-1\/(\d+)/.exec(stdout)?.[1];
+      const set = /Backup node-1\/(\d+)/.exec(stdout)?.[1];
       expect([exit, set, stderr]).toEqual([0, expect.any(String), expect.anything()]);
       expect(created()).toBe(made + 1);
       expect(await writes()).toBe(true);
       const stoppedAt = (await readFile(join(cwd, 'height'), 'utf8')).trim();
       expect((await inRds('show', 'latest')).stdout).toMatch(new RegExp(`block-height.*\\b${stoppedAt}\\b`));
-      expect(await inRds('verify', '--deep')).toMatchObject({ exit: 0, stdout: expect.stringContaining('proven') });
+      expect(await inRds('verify', '--deep')).toMatchObject({ exit: 0, stdout: expect.stringMatching(/^Verified /) });
       expect(await inRds('restore', 'plan', '--out', 'rds.json')).toMatchObject({ exit: 0 });
       const preview = await inRds('restore', 'apply', 'rds.json', '--dry-run', '--json');
       const copy = { identifier: `ledger-node-1-${set}`, step: { next: 'restore' } };

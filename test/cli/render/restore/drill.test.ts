@@ -18,6 +18,6 @@ test('a restore test that opened only keys does not speak of servers', () => {
     endedAt: at,
   };
   const text = formatDrillReport({ result, record: 'drills/master/1.json' });
-  expect(text[0]).toBe('master/1 passed its restore test: what comes back is what was captured.');
+  expect(text[0]).toBe('master/1 passed its restore test: what comes back is what was backed up.');
   expect(text.join('\n')).not.toContain('server');
 });
