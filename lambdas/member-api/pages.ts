@@ -1,6 +1,6 @@
-import pLimit from 'p-limit';
 import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../src/core/members/api.ts';
 import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { HISTORY, readCitedRecord } from '../../src/vault/chain/history.ts';
 import { getChainFileKey } from '../../src/vault/layout.ts';
 import { readSealedManifest } from '../../src/vault/manifest-log.ts';
@@ -45,14 +45,15 @@ export const pageHandlers: {
 
 /** Reads one page of a chain's manifests, with their files, starting after the given sequence number. */
 export async function readHistoryPage(vault: ApiPorts['vault'], node: string, afterSeq: number): Promise<HistoryPage> {
-  const limit = pLimit(READ_CONCURRENCY);
   const manifests = [];
   let files = 0;
   let link = await readSealedManifest(vault, HISTORY, node, afterSeq + 1);
   while (link !== undefined && manifests.length < MAX_PAGE_MANIFESTS && (files === 0 || files < MAX_PAGE_FILES)) {
     const { key, sha256, value } = link;
-    const records = await Promise.all(
-      value.records.map((each) => limit(() => readChainFileMetadata(vault, node, each))),
+    const records = await mapConcurrent(
+      value.records,
+      (each) => readChainFileMetadata(vault, node, each),
+      READ_CONCURRENCY,
     );
     const orphaned = value.orphaned.map((each) => each.key);
     manifests.push({ seq: value.seq, key, sha256, sealedAt: value.sealedAt, files: records, orphaned });

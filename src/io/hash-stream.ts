@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { Worker } from 'node:worker_threads';
 import type { Sha256 } from '../core/names.ts';
+import { startThread } from './thread.ts';
 
 /** One block is filled while another is hashed. A stream of one block is not worth a thread. */
 const BLOCK_BYTES = 2 * 1024 * 1024;
@@ -111,8 +111,7 @@ function acquireThreadHasher(): Hasher | undefined {
 }
 
 function startThreadHasher(): Hasher {
-  // Without this process's options, which could preload modules or make the source an ES module.
-  const worker = new Worker(THREAD_SOURCE, { eval: true, execArgv: [], env: {} });
+  const worker = startThread(THREAD_SOURCE, { env: {} });
   threadCount += 1;
   let failure: Error | undefined;
   let answer = Promise.withResolvers<unknown>();

@@ -1,6 +1,7 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { defineError, type ErrorKind, LedgerholdError } from '../core/errors.ts';
 import { translateDiskFailure } from './file-errors.ts';
+import { startThread } from './thread.ts';
 
 /** A worker thread's messages about its task. Class instances cannot be sent, so a failure carries the error's name. */
 export type WorkerMessage<Result> =
@@ -42,9 +43,6 @@ interface PoolOptions<Task, Result> {
   toError(task: Task, failed: WorkerFailure): Error;
 }
 
-/** Memory for short-lived objects in each thread. The default is ten times as much. */
-export const THREAD_RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 4 } as const;
-
 /** Runs tasks in several threads, one at a time in each. Results are in the order of the tasks. */
 export async function runInWorkerThreads<Task, Result>(
   tasks: readonly Task[],
@@ -55,7 +53,7 @@ export async function runInWorkerThreads<Task, Result>(
   const workers: Worker[] = [];
   const terminateAll = () => Promise.all(workers.map((worker) => worker.terminate()));
   const runWorker = async () => {
-    const worker = new Worker(options.module, { resourceLimits: THREAD_RESOURCE_LIMITS });
+    const worker = startThread(options.module);
     workers.push(worker);
     for (const [position, task] of queue) {
       options.onStart(task);

@@ -1,4 +1,5 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
+import { startThread } from '../io/thread.ts';
 import type { FolderTree } from './folder-tree.ts';
 
 /** A folder's names (those of subfolders end in `/`), or a file's size and time of the last change. */
@@ -75,9 +76,7 @@ function createReader(tree: FolderTree): ReadInfos {
     if (worker === undefined && (keyCount < KEYS_BEFORE_THREAD || treesWithThread.size >= MAX_THREADS)) return [];
     treesWithThread.add(tree);
     try {
-      worker ??= new Worker(THREAD_SOURCE, { eval: true, execArgv: [], workerData: tree.root })
-        .on('message', receive)
-        .once('error', stop);
+      worker ??= startThread(THREAD_SOURCE, { workerData: tree.root }).on('message', receive).once('error', stop);
     } catch {
       // The process may have reached its limit of threads.
       stop();

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
@@ -6,6 +5,7 @@ import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
+import { waitAtMost } from '../../io/async/time-limit.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { recheckMemberIfDiskReturned } from '../../vault/members/check.ts';
@@ -65,8 +65,7 @@ async function findRunsOnlyInSecondVault({ vault, ctx }: OpenRegistry): Promise<
   const second = await openVault(secondVault, ctx.path);
   const chains = await listVaultSubfolderNames(vault, 'chain');
   const comparing = mapConcurrent(chains, (node) => compareLog(vault, second, getNodeLogs(node).chain));
-  const timeout = once(AbortSignal.timeout(SECOND_VAULT_TIMEOUT_MS), 'abort').then(() => []);
-  const compared = await Promise.race([comparing, timeout]).catch((error: unknown) => {
+  const compared = await waitAtMost(comparing, SECOND_VAULT_TIMEOUT_MS, () => []).catch((error: unknown) => {
     if (error instanceof VaultUnavailable) return [];
     throw error;
   });

@@ -28,3 +28,18 @@ export async function withTimeLimit<T>(
     signal?.removeEventListener('abort', forwardAbort);
   }
 }
+
+/** Settles like `promise`, or like `onTimeout` after `ms`. The work behind `promise` is not stopped. */
+export async function waitAtMost<T, Fallback = undefined>(
+  promise: Promise<T>,
+  ms: number,
+  onTimeout?: () => Fallback,
+): Promise<T | Fallback> {
+  const timeout = Promise.withResolvers<void>();
+  const timer = setTimeout(timeout.resolve, ms);
+  try {
+    return await Promise.race([promise, timeout.promise.then(onTimeout) as Promise<Fallback>]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -18,14 +18,6 @@ export function killGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-/** Resolves when `ended` does, or after the timeout. */
-export async function waitForPromiseOrTimeout(ended: Promise<unknown>, timeoutMs: number): Promise<void> {
-  const timeout = Promise.withResolvers<void>();
-  const timer = setTimeout(timeout.resolve, timeoutMs);
-  await Promise.race([ended, timeout.promise]);
-  clearTimeout(timer);
-}
-
 /** Returns a function that runs `stop` at its first call, and gives the same promise at each later one. */
 export function memoizeFirstCall(stop: () => Promise<void>): () => Promise<void> {
   let stopping: Promise<void> | undefined;

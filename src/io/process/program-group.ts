@@ -1,4 +1,5 @@
-import { killGroup, memoizeFirstCall, spawnDetached, waitForPromiseOrTimeout } from './child.ts';
+import { waitAtMost } from '../async/time-limit.ts';
+import { killGroup, memoizeFirstCall, spawnDetached } from './child.ts';
 import { wrapInStdinWatchdogShell } from './keeper.ts';
 
 /** A program and all its descendants. None of them outlives this process. */
@@ -29,7 +30,7 @@ export function startProgramGroup(argv: readonly string[], cwd: string, env: Nod
   child.once('error', () => end.resolve(127));
   const stop = memoizeFirstCall(async () => {
     child.stdin?.destroy();
-    await waitForPromiseOrTimeout(end.promise, STOP_TIMEOUT_MS);
+    await waitAtMost(end.promise, STOP_TIMEOUT_MS);
     killGroup(child, 'SIGKILL');
     await end.promise;
     for (const output of [child.stdout, child.stderr]) output?.destroy();

@@ -2,7 +2,8 @@ import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { isNativeError } from 'node:util/types';
-import { killGroup, spawnDetached, waitForPromiseOrTimeout } from './child.ts';
+import { waitAtMost } from '../async/time-limit.ts';
+import { killGroup, spawnDetached } from './child.ts';
 import { openBufferedNamedPipe } from './large-pipe.ts';
 
 /** How a program ended, with the tail of its standard error. */
@@ -69,10 +70,7 @@ export async function runProgram(
   const chunks: Buffer[] = [];
   program.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
   program.stdin.end(input);
-  const timeout = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => timeout.resolve(undefined), timeoutSeconds * 1000);
-  const ended = await Promise.race([program.ended, timeout.promise]);
-  clearTimeout(timer);
+  const ended = await waitAtMost(program.ended, timeoutSeconds * 1000);
   if (ended === undefined) await program.stop();
   const end =
     ended ?? ({ status: null, signal: 'SIGTERM', stderr: `it has not ended after ${timeoutSeconds} s` } as const);
@@ -130,7 +128,7 @@ async function stopChild(child: ChildProcess, ended: Promise<ProgramEnd>): Promi
   // Unread output would prevent the child's `close` event.
   child.stdout?.destroy();
   child.stdin?.destroy();
-  await waitForPromiseOrTimeout(ended, STOP_TIMEOUT_MS);
+  await waitAtMost(ended, STOP_TIMEOUT_MS);
   if (isRunning()) killGroup(child, 'SIGKILL');
   await ended;
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { memoizeFirstCall, waitForPromiseOrTimeout } from './child.ts';
+import { waitAtMost } from '../async/time-limit.ts';
+import { memoizeFirstCall } from './child.ts';
 import { wrapInStdinWatchdogShell } from './keeper.ts';
 import { type ProgramEnd, startProgram } from './program.ts';
 
@@ -23,7 +24,7 @@ export function startSupervisedProgram(argv: readonly string[], environment: Nod
   program.stdout.resume();
   const stop = memoizeFirstCall(async () => {
     program.stdin.end();
-    await waitForPromiseOrTimeout(program.ended, STOP_TIMEOUT_MS);
+    await waitAtMost(program.ended, STOP_TIMEOUT_MS);
     await program.stop();
   });
   return { ended: program.ended, stop };

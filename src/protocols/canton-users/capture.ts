@@ -1,6 +1,7 @@
-import pLimit from 'p-limit';
+import type { z } from 'zod';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { FetchPorts } from '../fetched.ts';
 import {
   type Party,
@@ -51,26 +52,16 @@ export async function fetchUsersDocument(api: LedgerApi, now: () => Date): Promi
 }
 
 async function fetchUsersWithRights(api: LedgerApi): Promise<UsersDocument['users']> {
-  const limit = pLimit(CALL_CONCURRENCY);
+  const readRights = async (user: z.infer<typeof Users>['users'][number]) => {
+    const response = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
+    // The user was deleted after it was listed.
+    return response === undefined ? [] : [{ user: stripVersionAndEmptyFields(user), rights: response.rights }];
+  };
   const all: UsersDocument['users'] = [];
-  try {
-    for await (const { users } of api.listPages('/v2/users', Users)) {
-      const found = await Promise.all(
-        users.map((user) =>
-          limit(async () => {
-            const response = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
-            // The user was deleted after it was listed.
-            return response === undefined ? [] : [{ user: stripVersionAndEmptyFields(user), rights: response.rights }];
-          }),
-        ),
-      );
-      for (const each of found) all.push(...each);
-    }
-    return all;
-  } finally {
-    // Drop the queued calls after a failure.
-    limit.clearQueue();
+  for await (const { users } of api.listPages('/v2/users', Users)) {
+    for (const each of await mapConcurrent(users, readRights, CALL_CONCURRENCY)) all.push(...each);
   }
+  return all;
 }
 
 /** The API lists all parties of the network, but marks as local only those of the queried identity provider. */

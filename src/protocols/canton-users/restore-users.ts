@@ -1,4 +1,4 @@
-import pLimit from 'p-limit';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { fetchUsersDocument } from './capture.ts';
 import {
   describeAddedOrChangedResources,
@@ -101,14 +101,13 @@ async function createMissingResources(
   missing: MissingResources,
   { synchronizers }: UsersDocument,
 ): Promise<CreationOutcomes> {
-  const limit = pLimit(CREATE_CONCURRENCY);
   const done: CreationOutcomes = { created: [], failed: [] };
-  const createItemsAndRecordOutcomes = async <Item>(
+  const createAll = async <Item>(
     items: readonly Item[],
     describeItem: (item: Item) => string,
     createResource: (item: Item) => unknown,
   ) => {
-    const createItemAndRecordOutcome = async (item: Item) => {
+    const createOne = async (item: Item) => {
       try {
         await createResource(item);
         done.created.push(describeItem(item));
@@ -117,40 +116,29 @@ async function createMissingResources(
         done.failed.push(`${describeItem(item)}: ${error.message}`);
       }
     };
-    try {
-      await Promise.all(items.map((item) => limit(createItemAndRecordOutcome, item)));
-    } finally {
-      // Drop the queued calls after an error that is not specific to one item.
-      limit.clearQueue();
-    }
+    await mapConcurrent(items, createOne, CREATE_CONCURRENCY);
   };
-  await createItemsAndRecordOutcomes(missing.identityProviders, formatMissing.identityProvider, (provider) =>
+  await createAll(missing.identityProviders, formatMissing.identityProvider, (provider) =>
     api.create('/v2/idps', { identityProviderConfig: { isDeactivated: false, audience: '', ...provider } }),
   );
   const synchronizerId = synchronizers[0]?.synchronizerId ?? '';
-  await createItemsAndRecordOutcomes(
-    missing.parties,
-    formatMissing.party,
-    ({ party, identityProviderId = '', localMetadata }) =>
-      api.create('/v2/parties', {
-        partyIdHint: party.slice(0, party.lastIndexOf('::')),
-        identityProviderId,
-        synchronizerId,
-        userId: '',
-        localMetadata: addMetadataDefaults(localMetadata),
-      }),
+  await createAll(missing.parties, formatMissing.party, ({ party, identityProviderId = '', localMetadata }) =>
+    api.create('/v2/parties', {
+      partyIdHint: party.slice(0, party.lastIndexOf('::')),
+      identityProviderId,
+      synchronizerId,
+      userId: '',
+      localMetadata: addMetadataDefaults(localMetadata),
+    }),
   );
-  await createItemsAndRecordOutcomes(missing.users, formatMissing.user, ({ user, rights }) =>
+  await createAll(missing.users, formatMissing.user, ({ user, rights }) =>
     api.create('/v2/users', {
       user: { ...EMPTY_USER, ...user, metadata: addMetadataDefaults(user['metadata']) },
       rights,
     }),
   );
-  await createItemsAndRecordOutcomes(
-    missing.rights,
-    formatMissing.rights,
-    ({ user: { id, identityProviderId = '' }, rights }) =>
-      api.create(`/v2/users/${encodeURIComponent(id)}/rights`, { userId: id, identityProviderId, rights }),
+  await createAll(missing.rights, formatMissing.rights, ({ user: { id, identityProviderId = '' }, rights }) =>
+    api.create(`/v2/users/${encodeURIComponent(id)}/rights`, { userId: id, identityProviderId, rights }),
   );
   return done;
 }

@@ -1,7 +1,7 @@
-import pLimit from 'p-limit';
 import type * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
 import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
 import type { NodePorts } from '../fetched.ts';
 import { systemRetryTiming, withNetworkRetry } from '../retry.ts';
@@ -122,20 +122,12 @@ export async function createWalletRpc(
       if (batch.kind === 'answers') unwrapResult(method, batch.outcomes[0]);
     },
     callBatched: async (method, params, schema, mapResult, batch = DEFAULT_BATCH_SIZE) => {
-      const limit = pLimit(RPC_CONCURRENCY);
       const starts = params.flatMap((_, at) => (at % batch === 0 ? [at] : []));
-      const batches = starts.map((start) =>
-        limit(async () => {
-          const results = await sendBatchSplittingIfTooLarge(method, params.slice(start, start + batch));
-          return results.map((result, at) => mapResult(parseResultOrThrow(method, schema, result), start + at));
-        }),
-      );
-      try {
-        return (await Promise.all(batches)).flat();
-      } finally {
-        // Drop the queued batches after a failure.
-        limit.clearQueue();
-      }
+      const sendFrom = async (start: number) => {
+        const results = await sendBatchSplittingIfTooLarge(method, params.slice(start, start + batch));
+        return results.map((result, at) => mapResult(parseResultOrThrow(method, schema, result), start + at));
+      };
+      return (await mapConcurrent(starts, sendFrom, RPC_CONCURRENCY)).flat();
     },
   };
 }

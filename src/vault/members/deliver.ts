@@ -1,4 +1,3 @@
-import pLimit from 'p-limit';
 import {
   type DeliveryTotals,
   type Destination,
@@ -12,6 +11,7 @@ import {
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { VaultOutdated } from './compare-logs.ts';
@@ -71,20 +71,17 @@ export async function deliverToMembers(
   members: readonly Member[],
   options: DeliverOptions = {},
 ): Promise<{ readonly ends: DeliveryResult[]; readonly failures: readonly unknown[] }> {
-  const limit = pLimit(MEMBER_CONCURRENCY);
   const asOf = ports.clock.now();
   const getReporter = shareComparisons(members.slice(0, MEMBER_CONCURRENCY));
-  const deliveries = members.map((member) =>
-    limit(async () => {
-      const reportComparison = getReporter(member);
-      const delivery = await deliverToMember(ports, member, asOf, { ...options, reportComparison });
-      // A member that was skipped, or has failed, has nothing to report.
-      void reportComparison();
-      ports.onArrived?.(member.member, delivery.end);
-      return delivery;
-    }),
-  );
-  const all = await Promise.all(deliveries);
+  const deliver = async (member: Member) => {
+    const reportComparison = getReporter(member);
+    const delivery = await deliverToMember(ports, member, asOf, { ...options, reportComparison });
+    // A member that was skipped, or has failed, has nothing to report.
+    void reportComparison();
+    ports.onArrived?.(member.member, delivery.end);
+    return delivery;
+  };
+  const all = await mapConcurrent(members, deliver, MEMBER_CONCURRENCY);
   // Damage in the vault gives the same error for every member, so each error is returned once.
   const failures = new Map(all.flatMap(({ failures }) => failures).map((error) => [String(error), error]));
   return { ends: all.flatMap(({ end }) => end ?? []), failures: [...failures.values()] };

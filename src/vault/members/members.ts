@@ -1,4 +1,3 @@
-import pLimit from 'p-limit';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
@@ -7,6 +6,7 @@ import { type NetworkName, type Sha256, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, NotADocument, putDocumentIfAbsent, readDocument, UnknownFormat } from '../documents.ts';
 import { getMemberKey, getMembersPrefix, parseKeyNumber } from '../layout.ts';
@@ -33,15 +33,14 @@ export async function readMembers(vault: Vault): Promise<Registry> {
     const [, id] = key.split('/');
     if (id !== undefined && parseKeyNumber(key) !== undefined) newest.set(id, key);
   }
-  const limit = pLimit(READ_CONCURRENCY);
   const unreadable: UnreadableMember[] = [];
-  const readMemberOrListAsUnreadable = (id: string, key: string) =>
+  const tryRead = (id: string, key: string) =>
     readAndVerifyMemberVersion(vault, id, key).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
       unreadable.push({ id, fault: error });
       return undefined;
     });
-  const read = await Promise.all([...newest].map(([id, key]) => limit(() => readMemberOrListAsUnreadable(id, key))));
+  const read = await mapConcurrent(newest, ([id, key]) => tryRead(id, key), READ_CONCURRENCY);
   const members = read.filter((member) => member !== undefined);
   return { members, unreadable: unreadable.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
 }

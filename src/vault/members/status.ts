@@ -1,4 +1,3 @@
-import pLimit from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import {
   type DeliveryPosition,
@@ -9,6 +8,7 @@ import {
 import type { Member } from '../../core/members/members.ts';
 import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
 import { readHeadManifest, readSealedManifest } from '../manifest-log.ts';
@@ -156,15 +156,14 @@ async function mapMembersCollectingDamaged<S>(
   onDamage?: OnDamage,
 ): Promise<StatusList<S>> {
   const heads = members.length === 0 ? new Map() : await readChainHeads(vault, onDamage);
-  const limit = pLimit(STATUS_CONCURRENCY);
   const damaged: UnreadableMember[] = [];
-  const inspectOrListAsDamaged = (member: Member): Promise<S | undefined> =>
+  const tryInspect = (member: Member): Promise<S | undefined> =>
     inspect(vault, member, heads).catch((error: unknown) => {
       if (!isDamageError(error)) throw error;
       damaged.push({ id: member.member, fault: error });
       return undefined;
     });
-  const found = await Promise.all(members.map((member) => limit(() => inspectOrListAsDamaged(member))));
+  const found = await mapConcurrent(members, tryInspect, STATUS_CONCURRENCY);
   return { statuses: found.filter((status) => status !== undefined), damaged };
 }
 

@@ -1,4 +1,3 @@
-import pLimit from 'p-limit';
 import { formatCount } from '../../core/format-count.ts';
 import { type DeliveryReceipt, type DeliveryTotals, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
@@ -56,18 +55,16 @@ const MEMBER_CONCURRENCY = 16;
  * mention is then in the vault already.
  */
 export async function listNewestReceiptAndReadBackSeqs(vault: Vault): Promise<MemberHeads[]> {
-  const limit = pLimit(MEMBER_CONCURRENCY);
   const names = new Set([
     ...(await listVaultSubfolderNames(vault, 'deliveries')),
     ...(await listVaultSubfolderNames(vault, 'proofs')),
   ]);
-  const heads = [...names].toSorted().map((member) =>
-    limit(async () => {
-      const proofs = await findNewestDocumentSeq(vault, PROOFS, member);
-      return { member, proofs, receipts: await findNewestDocumentSeq(vault, RECEIPTS, member) };
-    }),
-  );
-  return (await Promise.all(heads)).filter(({ receipts, proofs }) => receipts + proofs > 0);
+  const readHead = async (member: string) => {
+    const proofs = await findNewestDocumentSeq(vault, PROOFS, member);
+    return { member, proofs, receipts: await findNewestDocumentSeq(vault, RECEIPTS, member) };
+  };
+  const heads = await mapConcurrent([...names].toSorted(), readHead, MEMBER_CONCURRENCY);
+  return heads.filter(({ receipts, proofs }) => receipts + proofs > 0);
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { CaptureOrder, Captures, Progress } from '../../../core/ports.ts';
 import { type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
+import { waitAtMost } from '../../../io/async/time-limit.ts';
 
 /** Captures one component in this process. */
 export interface LocalCapture {
@@ -60,7 +61,11 @@ export function createLocalCaptures(
     },
     poll: async (handle, waitSeconds) => {
       const job = requireCaptureJob(handle);
-      const ended = await resolvesWithinSeconds(job.ended, waitSeconds);
+      const ended = await waitAtMost(
+        job.ended.then(() => true),
+        waitSeconds * 1000,
+        () => false,
+      );
       return { ended, progress: job.progress };
     },
     finish: async (handle) => requireCaptureJob(handle).ended,
@@ -96,17 +101,6 @@ function startCaptureJob(
     (error: unknown) => emitCaptureEvent({ kind: 'failed', error }),
   );
   return Object.assign(state, { ended });
-}
-
-/** Waits up to `seconds`, and returns whether `ended` has resolved. Rejects if `ended` does. */
-async function resolvesWithinSeconds(ended: Promise<unknown>, seconds: number): Promise<boolean> {
-  const timeUp = Promise.withResolvers<false>();
-  const timer = setTimeout(() => timeUp.resolve(false), seconds * 1000);
-  try {
-    return await Promise.race([ended.then(() => true), timeUp.promise]);
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 const createUnknownHandleError = (handle: string): CaptureFailed =>

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary } from '../../../core/replication/posture.ts';
+import { waitAtMost } from '../../async/time-limit.ts';
 import type { Connection } from '../connection.ts';
 import { queryRequiredValue } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
@@ -50,11 +50,11 @@ export interface CommitCost {
  * session can then only be closed.
  */
 export async function measureCommitLatencies(session: Session): Promise<CommitCost | undefined> {
-  const measureLocalAndSynchronousCommits = async (): Promise<CommitCost> => ({
+  const measure = async (): Promise<CommitCost> => ({
     local: await measureMedianCommitMs(session, 'SET synchronous_commit = local'),
     synchronous: await measureMedianCommitMs(session, 'RESET synchronous_commit'),
   });
-  return Promise.race([measureLocalAndSynchronousCommits(), sleep(MEASURE_TIMEOUT_MS, undefined, { ref: false })]);
+  return waitAtMost(measure(), MEASURE_TIMEOUT_MS);
 }
 
 async function measureMedianCommitMs(session: Session, setCommitModeSql: string): Promise<number> {

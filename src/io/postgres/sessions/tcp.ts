@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { isNativeError } from 'node:util/types';
 import pLimit from 'p-limit';
 import pg from 'pg';
 import { getErrorCode } from '../../../core/errors.ts';
+import { waitAtMost } from '../../async/time-limit.ts';
 import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { BadPostgresSource } from '../errors.ts';
 import { createClassifiedPostgresError } from '../failures.ts';
@@ -39,7 +39,10 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
     copyIn: (statement, rows) => withClassifiedErrors(() => runCommand(client, statement, rows)),
     // The timeout is for an unreachable server, which would never confirm the close.
     close: () =>
-      Promise.race([client.end().catch(() => undefined), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]),
+      waitAtMost(
+        client.end().catch(() => undefined),
+        CLOSE_TIMEOUT_MS,
+      ),
   };
   try {
     // Check for a pooler before changing any setting. `pg` has the `processID` field, but no type for it.

@@ -1,4 +1,5 @@
 import { formatCount } from '../../../core/format-count.ts';
+import { waitAtMost } from '../../async/time-limit.ts';
 import type { Connection } from '../connection.ts';
 import { DatabaseUnavailable } from '../errors.ts';
 
@@ -11,18 +12,10 @@ export const ANSWER_MINUTES = 60;
 /** Rejects with `DatabaseUnavailable` if `answer` takes too long. The caller then closes the connection. */
 export async function waitForAnswer<T>(answer: Promise<T>, minutes: number, { database }: Connection): Promise<T> {
   if (minutes === Infinity) return answer;
-  const timeout = Promise.withResolvers<never>();
-  const giveUp = () =>
-    timeout.reject(
-      new DatabaseUnavailable(
-        `database ${database}: no answer for ${formatCount(minutes, 'minute')}`,
-        'Check that the server, its disk and the command in `via` are not frozen, then run again.',
-      ),
+  return waitAtMost(answer, minutes * 60_000, () => {
+    throw new DatabaseUnavailable(
+      `database ${database}: no answer for ${formatCount(minutes, 'minute')}`,
+      'Check that the server, its disk and the command in `via` are not frozen, then run again.',
     );
-  const timer = setTimeout(giveUp, minutes * 60_000);
-  try {
-    return await Promise.race([answer, timeout.promise]);
-  } finally {
-    clearTimeout(timer);
-  }
+  });
 }

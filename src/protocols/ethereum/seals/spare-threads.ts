@@ -1,5 +1,5 @@
-import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads';
-import { THREAD_RESOURCE_LIMITS } from '../../../io/worker-pool.ts';
+import { MessageChannel, type MessagePort, receiveMessageOnPort, type Worker } from 'node:worker_threads';
+import { startThread } from '../../../io/thread.ts';
 
 /** Plain data, so that a thread can pass it on. */
 export interface SpareThreadOptions {
@@ -57,8 +57,8 @@ export function createSpareThreads<Task, Result>({
     const spare = Atomics.load(spareCores, 0);
     if (spare < 1 || Atomics.compareExchange(spareCores, 0, spare, spare - 1) !== spare) return undefined;
     const { port1, port2 } = new MessageChannel();
-    const options = { workerData: port2, transferList: [port2], resourceLimits: THREAD_RESOURCE_LIMITS };
-    const thread = { worker: new Worker(module, options), port: port1, jobs: [], hasAnswered: false };
+    const options = { workerData: port2, transferList: [port2] };
+    const thread = { worker: startThread(module, options), port: port1, jobs: [], hasAnswered: false };
     const recordFailure = (error: Error) => {
       if (threads.includes(thread)) failure ??= error;
     };
