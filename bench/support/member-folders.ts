@@ -9,7 +9,7 @@ import type { Vault } from '../../src/core/vault.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../src/local/members/sealed-files.ts';
-import { checkDestinationAndRecordResult } from '../../src/vault/members/check.ts';
+import { runDestinationCheck } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, type DeliveryResult } from '../../src/vault/members/deliver.ts';
 import { readMembers, updateMember } from '../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../test/support/members/deliver-or-throw.ts';
@@ -70,7 +70,7 @@ export class MemberFolders {
       const act = (what: Parameters<typeof updateMember>[2]) =>
         updateMember(this.#registry, MemberId.parse(member), what);
       const registered = await act({ what: 'register', destination: { kind: 'folder', path } });
-      await checkDestinationAndRecordResult(this.#registry, registered.value);
+      await runDestinationCheck(this.#registry, registered.value);
       await act({ what: 'set', environmentBackupTarget: true });
     }
   }

@@ -61,11 +61,11 @@ async function isCheckOrDeliveryDue({ vault, clock }: DeliverMemberPorts, member
 
 /** Returns the delivery's outcome and any damage found in the vault. Other operator-side errors are thrown. */
 async function deliverFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, deadline: Date) {
-  const { ends, failures } = await deliverToMembers(ports, [member], {
+  const { results, failures } = await deliverToMembers(ports, [member], {
     until: deadline,
     concurrency: COPY_CONCURRENCY,
   });
-  const [end] = ends;
+  const [end] = results;
   const internalErrors = failures.filter((error) => end === undefined || !isDamageError(error));
   if (internalErrors.length > 0) throw internalErrors[0];
   if (end === undefined) throw new TypeError('a delivery to one member has one end');

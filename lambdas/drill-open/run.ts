@@ -8,7 +8,7 @@ import type { Vault } from '../../src/core/vault.ts';
 import { WrongIdentity } from '../../src/io/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
-import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../../src/vault/sets/verify-set.ts';
+import { type SetVerification, verifyBackupContents } from '../../src/vault/sets/verify-set.ts';
 import { readPositionsAndCompareWithReceipt } from '../../src/vault/verify/deep.ts';
 import { verifyArtifactWithoutDecrypting } from '../../src/vault/verify/verify-artifacts.ts';
 import { listArtifactsWithTheirChunks } from '../../src/vault/verify-chunks.ts';
@@ -37,7 +37,7 @@ export async function run(
   const startedAtMs = clock.now().getTime();
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
-  const verification = await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol);
+  const verification = await verifyBackupContents(vault, manifest, lookupProtocol);
   const results: FileResult[] = [];
   for (const part of verification.artifacts.filter((each) => each.component === component)) {
     results.push(await verifyArtifactWithinTimeLimit(part, verification, ports, startedAtMs));

@@ -8,11 +8,11 @@ import {
 import { wantsChainFiles } from '../../src/core/members/delivery.ts';
 import type { BucketDestination } from '../../src/core/members/destination.ts';
 import {
-  isDestinationUncheckedOrCheckRequested,
   MANUAL_SUSPENSION_FAULT,
   type Member,
   type MemberAction,
   type MemberFault,
+  needsDestinationCheck,
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
 import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/partitions.ts';
@@ -54,12 +54,7 @@ export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
     const destination = validateCallerOwnsDestination(call, ports);
     const registry = await checkRateLimitAndGetRegistry(call, ports);
     return toMemberView(
-      await registerDestination(
-        { ...registry, permit: assertNotSuspendedOrRemovedByOperator },
-        call.id,
-        destination,
-        call.body.again,
-      ),
+      await registerDestination({ ...registry, permit: assertMayRegister }, call.id, destination, call.body.again),
     );
   },
   deleteDestination: async ({ id, by }, { vault, clock, network }) => {
@@ -129,7 +124,7 @@ function toMemberView(member: Member): MemberView {
     ...baseView,
     chainFiles: wantsChainFiles(member),
     check,
-    checkWanted: isDestinationUncheckedOrCheckRequested(member),
+    checkWanted: needsDestinationCheck(member),
     fault,
     retry,
   };
@@ -154,7 +149,7 @@ const toReadBackView = ({ seq, at, day, whole, objects, bytes, unread, fault, pr
 });
 
 /** A new registration ends a suspension, unless the operator ordered it. Throws `ApiRefused`. */
-function assertNotSuspendedOrRemovedByOperator(existingMember: Member | undefined): void {
+function assertMayRegister(existingMember: Member | undefined): void {
   if (existingMember !== undefined && isBarredFromRejoining(existingMember))
     throw createMemberRemovedError(existingMember.member);
   if (existingMember?.state !== 'suspended' || existingMember.fault?.name !== MANUAL_SUSPENSION_FAULT) return;

@@ -39,7 +39,7 @@ export const pageHandlers: {
     return { proofs: documents, next };
   },
   getHistory: async ({ id, query: { after, node: requested } }, { vault }) => {
-    return readHistoryPage(vault, await requireRequestedOrOnlySubscribedChain(vault, id, requested), after);
+    return readHistoryPage(vault, await selectChain(vault, id, requested), after);
   },
 };
 
@@ -86,7 +86,7 @@ async function readSignedDocumentPage<T extends MemberDocument>(
 }
 
 /** Returns the requested chain, or by default the only chain the member receives. Rejects with `ApiRefused`. */
-async function requireRequestedOrOnlySubscribedChain(
+async function selectChain(
   vault: ApiPorts['vault'],
   memberId: string,
   requestedChain: string | undefined,

@@ -1,7 +1,7 @@
 import type { AwsAlarm } from '../../src/core/alarms/alarms.ts';
 import type { GaugeName } from '../../src/core/alarms/gauges.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import type { Finding } from '../../src/core/findings.ts';
+import type { HealthFinding } from '../../src/core/findings.ts';
 import type { Gauges } from '../../src/core/ports.ts';
 import { isLeaseValid } from '../../src/core/sets/slot.ts';
 import { getAgeSeconds } from '../../src/core/time/age.ts';
@@ -37,7 +37,7 @@ function listCountedAlarms({ chain, credentials, identities }: WatchedNode): (ke
 /** Counts a node's findings by alarm. What was not checked has no value. */
 export function emitFindingCounts(
   watched: WatchedNode,
-  findings: readonly Finding[],
+  findings: readonly HealthFinding[],
   areSecretsChecked: boolean,
   { gauges, network }: GaugePorts,
 ): void {

@@ -66,7 +66,7 @@ interface VaultLocation {
 }
 
 /** Reads the bucket's default Object Lock mode and the lock mode of the vault's `format.json`. */
-export async function fetchDefaultAndFormatFileLockModes(
+export async function fetchLockModes(
   { network, region, ...vault }: VaultLocation,
   client = createS3Client({ region }),
 ) {

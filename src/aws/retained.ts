@@ -170,7 +170,7 @@ export async function findRetainedSecrets(
   { kms, secrets }: KmsSecretsSfnClients,
   network: string,
 ): Promise<RetainedSecrets> {
-  const found = await listIdentitySecretsOrThrowIfDeleting(secrets, network);
+  const found = await listIdentitySecrets(secrets, network);
   const stackKey = await tryResolveKeyAliasToArn(kms, getKeyAlias(network, 'Identities'));
   const key = stackKey ?? found.find(({ KmsKeyId }) => KmsKeyId !== undefined)?.KmsKeyId;
   const other = found.find(({ KmsKeyId }) => KmsKeyId !== key);
@@ -201,10 +201,7 @@ async function assertKeysUsable(client: KMSClient, keys: readonly string[]): Pro
 }
 
 /** Lists the secrets that hold the identities of the network's nodes. Never reads a value. */
-async function listIdentitySecretsOrThrowIfDeleting(
-  client: SecretsManagerClient,
-  network: string,
-): Promise<SecretListEntry[]> {
+async function listIdentitySecrets(client: SecretsManagerClient, network: string): Promise<SecretListEntry[]> {
   const prefix = `ledgerhold/${network}/`;
   const found: SecretListEntry[] = [];
   for (let NextToken: string | undefined; ; ) {

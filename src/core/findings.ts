@@ -5,7 +5,7 @@ export const Severity = z.enum(['ok', 'warn', 'fail', 'unknown']);
 export type Severity = z.infer<typeof Severity>;
 
 /** What one check found about one subject. Commands, alarms, metrics and the console all report this type. */
-export const Finding = z.object({
+export const HealthFinding = z.object({
   /** The check's id. */
   id: z.string(),
   /** The name of a node or a member, or of the network for everything else. */
@@ -21,7 +21,7 @@ export const Finding = z.object({
   runbook: z.string().optional(),
   checkedAt: z.string(),
 });
-export type Finding = z.infer<typeof Finding>;
+export type HealthFinding = z.infer<typeof HealthFinding>;
 
 /** One thing that a node's answer rests on. `stale`: it was good, but long ago. */
 export const Confirmation = z.object({
@@ -66,7 +66,7 @@ export const Assessment = z.object({
   needsAttention: z.boolean(),
   recovery: z.array(Recovery),
   /** The problems, worst first. */
-  findings: z.array(Finding),
+  findings: z.array(HealthFinding),
   /** The checks that did not run, and what each lacked. */
   notChecked: z.array(
     z.object({ id: z.string(), title: z.string(), subject: z.string().optional(), reason: z.string() }),

@@ -69,7 +69,7 @@ export async function* encryptToRecipients(
 ): AsyncIterable<Uint8Array> {
   const { header, fileKey } = await createHeaderAndFileKey(recipients);
   const nonce = randomBytes(NONCE_BYTES);
-  const stream = derivePayloadKeyAndWipeFileKey(fileKey, nonce);
+  const stream = consumeFileKey(fileKey, nonce);
   try {
     yield Buffer.concat([header, nonce]);
     yield* encryptStream(source, stream);
@@ -90,7 +90,7 @@ async function* decrypt(
     if (isKmsEnvelope(head)) throw new WrongIdentity(identities.length, KMS_ONLY_REMEDY);
     const headerEnd = head.length - NONCE_BYTES;
     const fileKey = await decryptFileKey(head.subarray(0, headerEnd), identities);
-    stream = derivePayloadKeyAndWipeFileKey(fileKey, head.subarray(headerEnd));
+    stream = consumeFileKey(fileKey, head.subarray(headerEnd));
     yield* decryptStream(rest, stream, createDamageError);
   } finally {
     stream?.key.fill(0);
@@ -146,7 +146,7 @@ async function decryptFileKey(header: Uint8Array, identities: readonly (string |
 }
 
 /** Derives the payload's key, and overwrites the file key, which is no longer needed. */
-function derivePayloadKeyAndWipeFileKey(fileKey: Uint8Array, nonce: Uint8Array): StreamKey {
+function consumeFileKey(fileKey: Uint8Array, nonce: Uint8Array): StreamKey {
   const key = new Uint8Array(hkdfSync('sha256', fileKey, nonce, 'payload', 32));
   fileKey.fill(0);
   return { cipher: 'chacha20-poly1305', key };

@@ -8,7 +8,7 @@ export interface Holder {
   readonly state: 'active' | 'paused' | 'unknown';
 }
 
-export interface Fence<Node extends SetNode = SetNode> {
+export interface NodeFence<Node extends SetNode = SetNode> {
   /** Checks whether the old node can still use its keys. `node` is the new node from the config. */
   inspect(node: Node, old: OldNode, ports: NodePorts): Promise<FenceEvidence>;
   /**

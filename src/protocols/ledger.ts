@@ -4,7 +4,7 @@ import type { Manifest } from '../core/sets/manifest.ts';
 import type { Captured } from '../core/sets/receipts.ts';
 import type { FetchedSource } from '../core/snapshots/capture-sources.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
-import type { Fence } from './fence.ts';
+import type { NodeFence } from './fence.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts, StoppableService } from './fetched.ts';
 import type { DumpCommandPorts, LedgerCommand } from './ledger-command.ts';
 import type { SetNode } from './node-schema.ts';
@@ -52,7 +52,7 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   /**
    * Checks that the old node is stopped before a restore. Default: the restore relies on the operator's confirmation.
    */
-  readonly fence?: Fence<Node>;
+  readonly fence?: NodeFence<Node>;
   /** The node without the optional components that cannot be captured now. `backup` then stores the others. */
   omitUncapturable?(node: Node, ports: NodePorts): Promise<Reduced<Node>>;
   /** Risks that the captures of a set have noted, one line each. `backup` warns of them. */

@@ -75,11 +75,7 @@ const MAX_KEYS_SHOWN = 3;
  * Finds objects that are not part of a chain's history: files whose manifest has not arrived yet, leftovers of
  * interrupted runs, and foreign files. These are notes, because the history does not need them.
  */
-export function noteUncitedAndForeignChainObjects(
-  node: string,
-  keys: Iterable<string>,
-  cited: ReadonlySet<string>,
-): Finding[] {
+export function noteStrayChainObjects(node: string, keys: Iterable<string>, cited: ReadonlySet<string>): Finding[] {
   const uncited = [...keys].filter((key) => !cited.has(key) && !isObservationsKey(node, key));
   const belongsToChain = (key: string): boolean => isChainKey(node, key);
   const why = 'the manifest has not arrived yet, or the run was interrupted';

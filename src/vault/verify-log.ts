@@ -109,7 +109,7 @@ type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
 
 /** Reads a manifest and its tombstone, and runs the checks that do not need the previous manifest. */
 async function verifyManifestAndTombstone(context: VerifyContext, seq: number): Promise<UnlinkedEntry> {
-  const { manifest, findings: own } = await verifyManifestLocationAndSignature(context, SETS, seq);
+  const { manifest, findings: own } = await verifyManifestOrigin(context, SETS, seq);
   if (manifest === undefined) return { seq, manifest, tombstone: undefined, own, ofTombstone: [] };
   return { seq, manifest, own, ...(await verifyTombstone(context, manifest)) };
 }
@@ -136,7 +136,7 @@ interface LinkedManifestFields extends ManifestFields {
 }
 
 /** Verifies a manifest's number, node and signature. Does not check its link to the previous manifest. */
-export async function verifyManifestLocationAndSignature<M extends LinkedManifestFields>(
+export async function verifyManifestOrigin<M extends LinkedManifestFields>(
   context: VerifyContext,
   log: ManifestLog<M>,
   seq: number,

@@ -94,7 +94,7 @@ async function probeForExcessPermissions(
     reportFaultUnlessDenied(target, name, attempt, signal);
   const faults = [
     await attemptForbiddenOperation('OVERWRITABLE', () =>
-      overwriteCanaryAndThrowIfVersioned(target, new PutObjectCommand(overwriteRequest)),
+      probeOverwrite(target, new PutObjectCommand(overwriteRequest)),
     ),
     await attemptForbiddenOperation('DELETABLE', () => target.client.send(new DeleteObjectCommand(object))),
     await attemptForbiddenOperation('WIDE_OPEN', () => startAndAbortUploadOutsidePrefix(target)),
@@ -155,10 +155,7 @@ async function startAndAbortUploadOutsidePrefix(target: MemberBucket): Promise<v
 }
 
 /** Policies on non-AWS servers cannot deny overwriting. There it is enough that versioning keeps the old object. */
-async function overwriteCanaryAndThrowIfVersioned(
-  target: MemberBucket,
-  overwriteRequest: PutObjectCommand,
-): Promise<void> {
+async function probeOverwrite(target: MemberBucket, overwriteRequest: PutObjectCommand): Promise<void> {
   const { VersionId } = await target.client.send(overwriteRequest);
   if (target.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new OldVersionRetained();
 }

@@ -49,7 +49,7 @@ export async function storeCandidateSecretVersion(
   body: Uint8Array,
   artifact: VaultFileRef,
 ): Promise<StoredSecret> {
-  const replaces = await getCurrentVersionOrStorePlaceholder(client, secretId);
+  const replaces = await ensureCurrentVersion(client, secretId);
   const { form, text } = await encodeAsGzipOrVaultPointer(body, artifact);
   const versionId = computeVersionId(run, artifact);
   const command = new PutSecretValueCommand({
@@ -98,7 +98,7 @@ async function tryMoveCurrentLabel(
 }
 
 /** Returns the id of the AWSCURRENT version. A newly created secret has no version, so it gets a placeholder first. */
-async function getCurrentVersionOrStorePlaceholder(client: SecretsManagerClient, secretId: string): Promise<string> {
+async function ensureCurrentVersion(client: SecretsManagerClient, secretId: string): Promise<string> {
   const describe = new DescribeSecretCommand({ SecretId: secretId });
   const found = await callSecretsManager(secretId, () => client.send(describe));
   if (found?.DeletedDate !== undefined) throw new SecretBeingDeleted(secretId, 'it is scheduled for deletion');

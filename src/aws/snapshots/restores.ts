@@ -32,7 +32,7 @@ export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
     snapshot: ({ snapshot: { kind, id } }) => fetchSnapshotFacts(client, kind, id),
     find: (target) =>
       isClusterSnapshot(target) ? findRestoredCluster(client, target) : findRestoredInstance(client, target),
-    restore: (target, tags) => restoreAndRetryWithoutRefusedSettings(client, target, tags),
+    restore: (target, tags) => restoreWithFallback(client, target, tags),
     addInstance: (target, tags) => addInstanceToRestoredCluster(client, target, tags),
     enableAutoscaling: (target) => tryEnableStorageAutoscaling(client, target),
   };
@@ -93,7 +93,7 @@ const SETTINGS_REFUSED = [
  * Retries without the storage and log export settings if RDS refuses them: another Region may not support them, and the
  * source may have changed since the set was taken. A tag records the refusal, so that later calls can report it too.
  */
-async function restoreAndRetryWithoutRefusedSettings(
+async function restoreWithFallback(
   client: RDSClient,
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,

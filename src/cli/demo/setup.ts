@@ -67,7 +67,7 @@ const LOAD = { megabytes: 1, updatesPerSecond: 25 };
 export async function startDemo(cli: CliContext, withoutPostgres: boolean): Promise<DemoSetup> {
   const folder = join(cli.cwd, DEMO_FOLDER);
   const recipient = await resetDemoFolderWithNewKeys(cli, folder);
-  const engine = withoutPostgres ? await startPgliteEngine() : await startPostgresOrFallBackToPglite(cli);
+  const engine = withoutPostgres ? await startPgliteEngine() : await startAvailablePostgres(cli);
   let daysAgo = HISTORY_DAYS;
   const clock = { now: () => new Date(cli.clock.now().getTime() - daysAgo * DAY_MS) };
   const network = await startDemoNetwork({ engine, ...LOAD, now: clock.now });
@@ -120,7 +120,7 @@ async function startChainIfAnvilInstalled({ signal }: CliContext, genesisPath: s
   return binary === undefined ? undefined : startDemoChain({ binary, genesis: genesisPath, signal });
 }
 
-async function startPostgresOrFallBackToPglite({ signal }: CliContext): Promise<Engine> {
+async function startAvailablePostgres({ signal }: CliContext): Promise<Engine> {
   try {
     return await startPostgresEngine(signal);
   } catch (error) {

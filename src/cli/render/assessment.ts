@@ -1,8 +1,8 @@
 import { NEEDS } from '../../core/checks/results.ts';
-import type { Assessment, Finding, Recovery } from '../../core/findings.ts';
+import type { Assessment, HealthFinding, Recovery } from '../../core/findings.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
 
-export const formatFindings = (findings: readonly Finding[]): string[] =>
+export const formatFindings = (findings: readonly HealthFinding[]): string[] =>
   findings.flatMap(({ severity, message, remedy, runbook }) => [
     `${severity.padEnd(7)}  ${message}`,
     ...(remedy === undefined ? [] : [`         → ${remedy}`]),

@@ -1,6 +1,6 @@
 import { type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
 import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
-import type { Assessment, Finding, Recovery, Severity } from '../findings.ts';
+import type { Assessment, HealthFinding, Recovery, Severity } from '../findings.ts';
 
 /** What a check needs besides the vault, and how a caller that lacks it says so. */
 export const NEEDS = {
@@ -93,7 +93,7 @@ export async function catchErrorAsFinding(
 const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error, isSkipped }: CheckFinding): boolean =>
   isSkipped ?? (needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined)));
 
-function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding): Finding {
+function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding): HealthFinding {
   const { level, text, code, remedy, error } = found;
   const failureAlarm = (error === undefined ? check.alarm : undefined) ?? 'CHECK_FAILED';
   const alarm = found.alarm ?? (level === 'warn' || level === 'ok' ? undefined : failureAlarm);
@@ -127,7 +127,7 @@ export function toAssessment({ now, results, skipped, recovery }: CheckRun): Ass
   const { unchecked = [], checked = [] } = Object.groupBy(problems, ({ result, found }) =>
     isUnchecked(result.check, found) ? 'unchecked' : 'checked',
   );
-  const rank = ({ severity, alarm }: Finding) => 2 * WORST_SEVERITY_FIRST.indexOf(severity) + (alarm ? 0 : 1);
+  const rank = ({ severity, alarm }: HealthFinding) => 2 * WORST_SEVERITY_FIRST.indexOf(severity) + (alarm ? 0 : 1);
   const findings = checked
     .map(({ result, found }) => toFinding(result, found))
     // An unreachable vault fails every check in the same words.

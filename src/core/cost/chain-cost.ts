@@ -1,6 +1,6 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
-import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
+import { countMonthlyRuns, formatRounded, MONTH_SECONDS, sum } from './month.ts';
 import type { CostLine, Prices } from './prices.ts';
 import { simulateEnteredStates } from './run-calls.ts';
 
@@ -78,7 +78,7 @@ function estimateMonthlyWorkflowCost(
   const gibibyteSeconds = exported * fileSeconds * EXPORT_GIBIBYTES + (calls - exported) * callSeconds * CALL_GIBIBYTES;
   return {
     what: CHAIN_RUNS,
-    how: `${formatCount(transitions)} transitions and ${formatCount(calls)} calls of ${formatCount(sum(chains, countMonthlyRuns))} runs, and of an hourly poll`,
+    how: `${formatRounded(transitions)} transitions and ${formatRounded(calls)} calls of ${formatRounded(sum(chains, countMonthlyRuns))} runs, and of an hourly poll`,
     dollars:
       (transitions / 1000) * prices.stepFunctionsPer1000Transitions +
       (calls / 1e6) * prices.lambdaPerMillionCalls +

@@ -1,7 +1,7 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { getPollIntervalSeconds } from '../snapshots/rds.ts';
 import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
-import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
+import { countMonthlyRuns, formatRounded, MONTH_SECONDS, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 import { type CostLine } from './prices.ts';
 import { estimateReadBackCosts } from './read-back-cost.ts';
@@ -124,12 +124,12 @@ function estimateOperatingCosts(
   const runLines = [
     createCostLine(
       'Step Functions',
-      `${formatCount(transitions)} transitions of ${formatCount(runs)} runs`,
+      `${formatRounded(transitions)} transitions of ${formatRounded(runs)} runs`,
       (transitions / 1000) * prices.stepFunctionsPer1000Transitions,
     ),
     createCostLine(
       'Lambda',
-      `${formatCount(calls)} calls of ${COST_ASSUMPTIONS.lambdaSeconds} s`,
+      `${formatRounded(calls)} calls of ${COST_ASSUMPTIONS.lambdaSeconds} s`,
       (calls / 1e6) * prices.lambdaPerMillionCalls + seconds * prices.lambdaPerGibibyteSecond,
     ),
   ];
@@ -149,7 +149,7 @@ function estimateOperatingCosts(
     ),
     createCostLine(
       'CloudWatch',
-      `${alarms} alarms, ${metrics} metrics, a dashboard, logs of ${formatCount(calls)} calls`,
+      `${alarms} alarms, ${metrics} metrics, a dashboard, logs of ${formatRounded(calls)} calls`,
       alarms * prices.alarmPerMonth +
         metrics * prices.metricPerMonth +
         prices.dashboardPerMonth +
@@ -170,7 +170,7 @@ function estimateDrillCosts(nodes: readonly NodeLoad[], prices: Prices): CostLin
   const gibibytes = sum(drilled, ({ times, sizes }) => times * sum(sizes, (size) => size));
   const hours = COST_ASSUMPTIONS.drillHours;
   const storage = (gibibytes * prices.rdsStoragePerGibibyteMonth * hours * 3600) / MONTH_SECONDS;
-  const how = `${formatCount(databases)} databases restored for ${hours} hours, as db.r6g.large`;
+  const how = `${formatRounded(databases)} databases restored for ${hours} hours, as db.r6g.large`;
   return [createCostLine('Drills', how, databases * hours * prices.rdsInstancePerHour + storage)];
 }
 
@@ -189,9 +189,9 @@ function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices, label
     ...(other === 0
       ? []
       : [
-          `${formatCount(other)} GiB: each database once, plus ${changedShare * 100} % of it for each further backup kept`,
+          `${formatRounded(other)} GiB: each database once, plus ${changedShare * 100} % of it for each further backup kept`,
         ]),
-    ...(aurora === 0 ? [] : [`${formatCount(aurora)} GiB of Aurora: each snapshot in full`]),
+    ...(aurora === 0 ? [] : [`${formatRounded(aurora)} GiB of Aurora: each snapshot in full`]),
   ];
   const dollars = other * prices.rdsSnapshotPerGibibyteMonth + aurora * prices.auroraBackupPerGibibyteMonth;
   return parts.length === 0 ? [] : [createCostLine(label, parts.join('; '), dollars)];
@@ -213,7 +213,7 @@ function estimateSnapshotCopyCosts(
     const { aurora, other } = splitByEngine(node);
     return countMonthlyRuns(node) * (aurora + other * COST_ASSUMPTIONS.changedShare);
   });
-  const how = `${formatCount(sent)} GiB sent to the second vault’s Region`;
+  const how = `${formatRounded(sent)} GiB sent to the second vault’s Region`;
   return [...stored, createCostLine('Snapshot transfer', how, sent * prices.transferPerGigabyteToAnotherRegion)];
 }
 
@@ -239,7 +239,7 @@ function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): Cos
     ),
     createCostLine(
       'S3 requests',
-      `${formatCount(writes)} writes and lists, ${formatCount(reads)} reads`,
+      `${formatRounded(writes)} writes and lists, ${formatRounded(reads)} reads`,
       written + (reads / 1000) * prices.s3Per1000Reads,
     ),
     ...(secondVault !== undefined

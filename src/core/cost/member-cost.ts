@@ -9,7 +9,7 @@ import {
   POLL_REQUESTS,
   type Requests,
 } from './member-calls.ts';
-import { formatCount } from './month.ts';
+import { formatRounded } from './month.ts';
 import type { Prices } from './prices.ts';
 
 /** The inputs of a member's cost estimate. */
@@ -94,19 +94,23 @@ function estimateCostsPaidByNetwork(load: MemberLoad, prices: Prices): MemberCos
   const signed = computeBackfillAndMonthlyTotals(load, countDeliveryReceipts);
   const month = signed.month + countMonthlyReadBacks(load);
   const perSignature = prices.kmsPer10000Signatures / 10_000;
-  const each = `${formatCount(runsAMonth)} runs a month that add ${formatCount(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
+  const each = `${formatRounded(runsAMonth)} runs a month that add ${formatRounded(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
   const sent = computeBackfillAndMonthlyTotals(load, ({ bytes }) => bytes / GIGABYTE);
   const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
   return [
-    createNetworkCostLine('Requests to the vault', `${formatCount(history.objects)} objects; ${each}`, {
+    createNetworkCostLine('Requests to the vault', `${formatRounded(history.objects)} objects; ${each}`, {
       backfill: requests.backfill,
       month: requests.month + pollCost,
     }),
     ...(onAws ? estimateOrchestrationCosts(load, prices) : []),
-    createNetworkCostLine('Signatures', `${formatCount(signed.backfill)} receipts, and ${formatCount(month)} a month`, {
-      backfill: signed.backfill * perSignature,
-      month: month * perSignature,
-    }),
+    createNetworkCostLine(
+      'Signatures',
+      `${formatRounded(signed.backfill)} receipts, and ${formatRounded(month)} a month`,
+      {
+        backfill: signed.backfill * perSignature,
+        month: month * perSignature,
+      },
+    ),
     ...(elsewhere
       ? [
           createNetworkCostLine(
@@ -141,16 +145,20 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
   return [
     createNetworkCostLine(
       'Step Functions',
-      `${formatCount(transitions.backfill)} transitions, and ${formatCount(transitions.month)} a month`,
+      `${formatRounded(transitions.backfill)} transitions, and ${formatRounded(transitions.month)} a month`,
       {
         backfill: transitions.backfill * perTransition,
         month: transitions.month * perTransition,
       },
     ),
-    createNetworkCostLine('Lambda', `${formatCount(turns.backfill)} turns, and ${formatCount(turns.month)} a month`, {
-      backfill: estimateLambdaCost('backfill'),
-      month: estimateLambdaCost('month'),
-    }),
+    createNetworkCostLine(
+      'Lambda',
+      `${formatRounded(turns.backfill)} turns, and ${formatRounded(turns.month)} a month`,
+      {
+        backfill: estimateLambdaCost('backfill'),
+        month: estimateLambdaCost('month'),
+      },
+    ),
   ];
 }
 
@@ -175,11 +183,11 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
   const perPut = prices.s3Per1000Writes / 1000;
   const sentBack = elsewhere ? (history.bytes / GIGABYTE) * prices.transferPerGigabyteToAnotherRegion : 0;
   const aWeek = (history.objects / 1000) * prices.s3Per1000Reads + sentBack;
-  const how = `${formatCount(history.objects)} objects a week${elsewhere ? ', sent to the vault’s Region' : ''}`;
+  const how = `${formatRounded(history.objects)} objects a week${elsewhere ? ', sent to the vault’s Region' : ''}`;
   return [
     createMemberCostLine(
       'Objects put',
-      `${formatCount(put.backfill)}, and ${formatCount(put.month)} a month`,
+      `${formatRounded(put.backfill)}, and ${formatRounded(put.month)} a month`,
       requests.backfill * perPut,
       requests.month * perPut,
     ),

@@ -5,7 +5,7 @@ export const countMonthlyRuns = ({ everySeconds }: { readonly everySeconds: numb
   MONTH_SECONDS / everySeconds;
 
 /** Rounds a number and formats it with thousands separators. */
-export const formatCount = (value: number): string => Math.round(value).toLocaleString('en-US');
+export const formatRounded = (value: number): string => Math.round(value).toLocaleString('en-US');
 
 export const sum = <T>(items: readonly T[], getAmount: (item: T) => number): number =>
   items.reduce((total, item) => total + getAmount(item), 0);

@@ -169,7 +169,7 @@ export function applyMemberAction(
       return {
         ...current,
         retry: scheduleImmediateRetry(current.retry, now),
-        ...(!isDestinationUncheckedOrCheckRequested(current) && { checkAsked: at }),
+        ...(!needsDestinationCheck(current) && { checkAsked: at }),
       };
     case 'check':
       return applyCheckReport(current, action.report);
@@ -177,10 +177,7 @@ export function applyMemberAction(
       return applyMemberOptions(current, action, at);
     case 'degrade':
       // Nothing is delivered to an invited or checked member yet, so only record why its check could not run.
-      if (
-        (current.state === 'invited' || current.state === 'checked') &&
-        isDestinationUncheckedOrCheckRequested(current)
-      )
+      if ((current.state === 'invited' || current.state === 'checked') && needsDestinationCheck(current))
         return { ...current, fault: action.fault };
       if (current.state !== 'active' && current.state !== 'degraded')
         throw createActionRefusedError(previousVersion, action);
@@ -273,7 +270,7 @@ function pickMemberFields(member: Member): MemberFields {
 }
 
 /** Whether the next delivery must check the destination: it is new, or somebody asked for a check. */
-export const isDestinationUncheckedOrCheckRequested = (
+export const needsDestinationCheck = (
   member: Pick<MemberFields, 'state' | 'destination' | 'check' | 'checkAsked'>,
 ): boolean =>
   member.destination !== null && member.state !== 'left' && (member.check === null || member.checkAsked !== undefined);
@@ -298,7 +295,7 @@ const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
-  isDestinationUncheckedOrCheckRequested(member) ||
+  needsDestinationCheck(member) ||
   (isDeliveryDue(member, now) && member.check !== null && isOlderThanWeekOrInFuture(new Date(member.check.at), now));
 
 const isOlderThanWeekOrInFuture = (date: Date, now: Date): boolean =>

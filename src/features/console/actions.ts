@@ -138,14 +138,14 @@ function describeDelivery(result: DeliverResult): OutcomeJson {
   if (result.status === 'STARTED') return succeed('The delivery was started on AWS');
   if (result.status === 'NOBODY_TO_DELIVER_TO')
     return { severity: 'warn', message: 'Nothing was delivered: deliveries are paused or not set up', details: [] };
-  const { ends, unreadable, damages } = result;
+  const { results, unreadable, damages } = result;
   const objects = formatCount(
-    ends.reduce((sum, each) => sum + each.objects, 0),
+    results.reduce((sum, each) => sum + each.objects, 0),
     'object',
   );
   if (result.status === 'DELIVERED') return succeed(`Delivered ${objects}`);
   const details = [
-    ...ends
+    ...results
       .filter(({ outcome }) => outcome !== 'whole' && outcome !== 'off')
       .map(({ member, fault }) => `${member}: ${fault === undefined ? 'still lacks files' : formatFault(fault)}`),
     ...unreadable.map(({ id, fault }) => `${id}: ${formatFault(fault)}`),

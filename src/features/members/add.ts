@@ -1,10 +1,10 @@
 import { OperatorAccountMissing } from '../../core/members/destinations-on-aws.ts';
 import { MemberId } from '../../core/members/members.ts';
-import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
+import { runDestinationCheck } from '../../vault/members/check.ts';
 import { readMember, registerDestination } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
-import { assertNoVaultOrMemberFolderOverlap } from './folders.ts';
+import { assertSeparateFolder } from './folders.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
 import { getOperatorAwsAccount } from './open-destination.ts';
 import { openOrInitializeMemberRegistry } from './registry.ts';
@@ -27,7 +27,7 @@ export async function registerAndCheckMember(ctx: Context, request: AddMemberReq
   const reusesDestination = again === true && Object.keys(options).length === 0 && MemberId.safeParse(id).success;
   const previous = reusesDestination ? (await readMember(registry.vault, id))?.value.destination : undefined;
   const destination = previous ?? resolveDestination(ctx, id, options);
-  if (destination.kind === 'folder') await assertNoVaultOrMemberFolderOverlap(registry, id, destination.path);
+  if (destination.kind === 'folder') await assertSeparateFolder(registry, id, destination.path);
   else if (destination.endpoint === undefined && getOperatorAwsAccount(ctx.config) === undefined)
     throw new OperatorAccountMissing(id);
   let member = await registerDestination(registry, id, destination, again);
@@ -38,7 +38,7 @@ export async function registerAndCheckMember(ctx: Context, request: AddMemberReq
     if (deliver === true) member = await enableDeliveries(registry, member);
     return toCheckStartedResult(registry, member, await deployed.start(member));
   }
-  member = await checkDestinationAndRecordResult(registry, member);
+  member = await runDestinationCheck(registry, member);
   if (deliver === true && hasPassedCheck(member)) member = await enableDeliveries(registry, member);
   return toMemberResult(registry, member);
 }

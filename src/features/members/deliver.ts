@@ -60,17 +60,17 @@ export async function deliverToMembers(ctx: Context, request: DeliverRequest): P
   const all = await deliverLocally(ctx, registry, { takes: isSelected, now: only !== undefined });
   const local = only === undefined ? all : { ...all, unreadable: [] };
   const execution = only === undefined ? await deployed?.start() : undefined;
-  const isEmpty = local.ends.length + local.unreadable.length + local.damages.length === 0;
+  const isEmpty = local.results.length + local.unreadable.length + local.damages.length === 0;
   if (execution !== undefined && isEmpty) return { status: 'STARTED', execution };
   return { status: getWorstDeliveryStatus(local), ...local, warnings, execution };
 }
 
 /** The worst outcome decides. Paused deliveries are not a failure. */
-function getWorstDeliveryStatus({ ends, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
+function getWorstDeliveryStatus({ results, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
   if (damages.some((error) => error instanceof VaultOutdated)) return 'VAULT_BEHIND';
   if (unreadable.length + damages.length > 0) return 'DAMAGED';
-  if (ends.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';
-  const outcomes = ends.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');
+  if (results.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';
+  const outcomes = results.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');
   if (outcomes.includes('suspended')) return 'MEMBER_SUSPENDED';
   if (outcomes.some((outcome) => outcome !== 'whole')) return 'MEMBER_FAILED';
   return outcomes.length > 0 ? 'DELIVERED' : 'NOBODY_TO_DELIVER_TO';

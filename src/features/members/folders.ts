@@ -5,7 +5,7 @@ import { UsageError } from '../shared/usage-error.ts';
 import type { OpenRegistry } from './registry.ts';
 
 /** Rejects with `UsageError` if a member's folder contains, or is inside, a vault or another member's folder. */
-export async function assertNoVaultOrMemberFolderOverlap(
+export async function assertSeparateFolder(
   { vault, ctx }: OpenRegistry,
   memberId: string,
   folder: string,

@@ -159,9 +159,9 @@ export function toDeliverJson(result: DeliverResult): Json<typeof DeliverJson> {
     const { status: _, ...started } = result;
     return started;
   }
-  const { ends, unreadable, warnings, damages, execution } = result;
+  const { results, unreadable, warnings, damages, execution } = result;
   return {
-    members: [...ends, ...unreadable.map(toUnreadableMemberJson)],
+    members: [...results, ...unreadable.map(toUnreadableMemberJson)],
     ...(warnings.length > 0 && { warnings }),
     ...(damages.length > 0 && { damages: damages.map(toMemberFault) }),
     ...(execution !== undefined && { execution }),

@@ -26,7 +26,7 @@ import { isMemberDisabled } from './disabled.ts';
 import type { OpenRegistry } from './registry.ts';
 
 export interface LocalDelivery {
-  readonly ends: readonly DeliveryResult[];
+  readonly results: readonly DeliveryResult[];
   readonly unreadable: readonly UnreadableMember[];
   /** Damage to a chain or to receipts. Everything else was delivered. */
   readonly damages: readonly LedgerholdError[];
@@ -47,12 +47,12 @@ export async function deliverLocally(
   const { members, unreadable } = await readMembers(registry.vault);
   const selected = (await listMembersServedByThisMachine(registry, members)).filter(takes);
   const behind = selected.length === 0 ? undefined : await findRunsOnlyInSecondVault(registry);
-  if (behind !== undefined) return { ends: [], unreadable, damages: [behind] };
+  if (behind !== undefined) return { results: [], unreadable, damages: [behind] };
   const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
-  const { ends, failures } = await deliverToMembers(ports, selected, { now });
+  const { results, failures } = await deliverToMembers(ports, selected, { now });
   const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
-  return { ends, unreadable, damages: failures.filter(isDamageError) };
+  return { results, unreadable, damages: failures.filter(isDamageError) };
 }
 
 /** A second vault that is slower than this does not hold up the members. */

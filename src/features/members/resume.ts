@@ -1,6 +1,6 @@
 import { EMPTIED } from '../../core/members/check-reports.ts';
-import { isDestinationUncheckedOrCheckRequested, type Member } from '../../core/members/members.ts';
-import { checkDestinationAndRecordResult } from '../../vault/members/check.ts';
+import { type Member, needsDestinationCheck } from '../../core/members/members.ts';
+import { runDestinationCheck } from '../../vault/members/check.ts';
 import type { Context } from '../shared/context.ts';
 import { type DeployedDelivery, openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
@@ -13,7 +13,7 @@ export async function resumeMemberIfCheckPasses(ctx: Context, request: MemberReq
   const member = await requireMember(registry, request.member);
   const deployed = await openAwsDeliveryIfDeployed(registry);
   if (deployed?.serves(member) === true) return resumeOrStartCheckOnAws(registry, deployed, member);
-  const checked = await checkDestinationAndRecordResult(registry, member);
+  const checked = await runDestinationCheck(registry, member);
   if (!hasPassedCheck(checked)) return toMemberResult(registry, checked);
   await storeMemberAction(registry, checked, { what: 'resume' });
   return toMemberResult(registry, await enableDeliveries(registry, checked));
@@ -31,7 +31,7 @@ async function resumeOrStartCheckOnAws(
   if (member.state === 'suspended' && member.check?.faults.some(({ name }) => name === EMPTIED) === true) {
     return { ...toMemberResult(registry, member), status: 'MEMBER_SUSPENDED', isRefused: true };
   }
-  if (member.state === 'suspended' && (!hasPassedCheck(member) || isDestinationUncheckedOrCheckRequested(member))) {
+  if (member.state === 'suspended' && (!hasPassedCheck(member) || needsDestinationCheck(member))) {
     const pending = await storeMemberAction(registry, member, { what: 'ask' });
     const remedy =
       `When \`ledgerhold members list\` shows a check without errors, run \`ledgerhold members resume ` +

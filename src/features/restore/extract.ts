@@ -5,7 +5,7 @@ import type { Json } from '../shared/json.ts';
 import { withRecording } from '../shared/recording.ts';
 import { createFenceStatement, type FenceConfirmation } from './fence-statement.ts';
 import { type ComponentSource, openComponentArtifact } from './open-component.ts';
-import { assertOldNodeFencedAndRecordTakeover } from './plan/unpack-fence.ts';
+import { takeOverFromOldNode } from './plan/unpack-fence.ts';
 import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from './secret-files.ts';
 
 export interface ExtractRequest extends ComponentSource {
@@ -43,7 +43,7 @@ async function writeComponent(ctx: VaultContext, request: ExtractRequest): Promi
   const unpacked = artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
   if (unpacked && !lookOnly) {
     await assertFolderAbsentOrEmpty(file);
-    await assertOldNodeFencedAndRecordTakeover(ctx, {
+    await takeOverFromOldNode(ctx, {
       set,
       component,
       to: file,

@@ -1,6 +1,6 @@
 import { isServeAlarm } from '../../core/alarms/alarms.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import type { Assessment, Finding } from '../../core/findings.ts';
+import type { Assessment, HealthFinding } from '../../core/findings.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import type { ListedCheck } from '../checks/check.ts';
 import { CHECKS } from '../checks/registry.ts';
@@ -35,7 +35,7 @@ export async function assessAndUpdateAlarms(ports: MonitorPorts, signal: AbortSi
     await pause(CONFIRM_SECONDS, signal);
     assessment = await assess();
   }
-  const isNew = (finding: Finding) =>
+  const isNew = (finding: HealthFinding) =>
     !seenOnce.some(({ id, subject }) => id === finding.id && subject === finding.subject);
   const unconfirmed = listUnconfirmed(assessment).filter(isNew);
   const findings = assessment.findings.filter((finding) => !unconfirmed.includes(finding));
@@ -44,16 +44,17 @@ export async function assessAndUpdateAlarms(ports: MonitorPorts, signal: AbortSi
   return assessment;
 }
 
-const isUnreadable = ({ severity, alarm }: Finding): boolean => severity === 'unknown' && alarm === 'CHECK_FAILED';
+const isUnreadable = ({ severity, alarm }: HealthFinding): boolean =>
+  severity === 'unknown' && alarm === 'CHECK_FAILED';
 
-function toFoundAlarms(findings: readonly Finding[]): FoundAlarm[] {
+function toFoundAlarms(findings: readonly HealthFinding[]): FoundAlarm[] {
   const groups = Map.groupBy(findings, ({ subject, alarm }) => `${subject}/${alarm}`);
   return [...groups.values()].flatMap((group) => {
     const { subject = '', alarm = '' } = group[0] ?? {};
     if (!isServeAlarm(alarm)) return [];
-    const getCause = ({ id, code }: Finding) => (alarm === 'CHECK_FAILED' ? id : (code ?? ''));
+    const getCause = ({ id, code }: HealthFinding) => (alarm === 'CHECK_FAILED' ? id : (code ?? ''));
     // The notification names the subject by itself.
-    const describe = ({ message, remedy }: Finding) =>
+    const describe = ({ message, remedy }: HealthFinding) =>
       [message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message, remedy]
         .filter(Boolean)
         .join('. ');

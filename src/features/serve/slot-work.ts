@@ -123,7 +123,7 @@ async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
 }
 
 /** Makes one copy for all these slots, and resolves to its errors. Rejects only when `signal` aborts. */
-export async function copyToSecondVaultAndUpdateAlarms(
+export async function updateSecondVault(
   slots: readonly ServedSlot[],
   ports: SlotPorts,
   signal: AbortSignal,

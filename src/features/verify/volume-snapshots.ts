@@ -16,7 +16,7 @@ export function createVolumeSnapshotVerifier(ctx: VaultContext): (set: Manifest)
     const needed = Map.groupBy(set.components, ({ component }) => getVolumeSnapshotId(set, component));
     needed.delete(undefined);
     if (needed.size === 0) return [];
-    const listing = lists.get(set.node) ?? listVolumeSnapshotsOrFailureReason(ctx, set);
+    const listing = lists.get(set.node) ?? tryListVolumeSnapshots(ctx, set);
     lists.set(set.node, listing);
     const found = await listing;
     return [...needed].flatMap(([id = '', parts]): Finding[] => {
@@ -40,7 +40,7 @@ export function createVolumeSnapshotVerifier(ctx: VaultContext): (set: Manifest)
 }
 
 /** Lists the volume snapshots of a set's node. Resolves to the reason if they cannot be listed. */
-async function listVolumeSnapshotsOrFailureReason(
+async function tryListVolumeSnapshots(
   ctx: VaultContext,
   { network, node: name }: Manifest,
 ): Promise<VolumeListing | string> {

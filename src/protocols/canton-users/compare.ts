@@ -89,7 +89,7 @@ export const formatMissingCreatableResources = ({
 ];
 
 /** Formats one line for each missing resource that an operator must restore by hand. */
-export const formatMissingPackagesAndSynchronizers = ({ packages, synchronizers }: MissingResources): string[] => [
+export const formatMissingResources = ({ packages, synchronizers }: MissingResources): string[] => [
   ...packages.map(formatMissing.package),
   ...synchronizers.map(formatMissing.synchronizer),
 ];

@@ -4,7 +4,7 @@ import {
   describeAddedOrChangedResources,
   findMissingResources,
   formatMissing,
-  formatMissingPackagesAndSynchronizers,
+  formatMissingResources,
   type MissingResources,
 } from './compare.ts';
 import type { Party, UsersDocument } from './document.ts';
@@ -50,10 +50,7 @@ export async function restoreMissingUsersAndParties(
   const absent = findMissingResources(running, captured);
   const findBlocker =
     absent.parties.length === 0 ? () => undefined : await createPartyBlockerCheck(api, running, captured, caughtUp);
-  const byHand = [
-    ...absent.parties.flatMap((party) => findBlocker(party) ?? []),
-    ...formatMissingPackagesAndSynchronizers(absent),
-  ];
+  const byHand = [...absent.parties.flatMap((party) => findBlocker(party) ?? []), ...formatMissingResources(absent)];
   const missing = { ...absent, parties: absent.parties.filter((party) => findBlocker(party) === undefined) };
   const { created, failed } = dryRun ? NOTHING : await createMissingResources(api, missing, running);
   return { missing, created, failed, byHand, differs: describeAddedOrChangedResources(running, captured) };

@@ -94,7 +94,7 @@ async function captureWalletFile(
   const createWriteError = (why: string) => new WalletNotWritten(node.name, folder, why);
   if (method === 'backupwallet') await assertNodeCanWriteToFolder(node, folder, ports);
   // The folder is private to this user, which the node also runs as.
-  const tempFolder = await shredLeftoversAndCreateTempFolder(folder, `ledgerhold-${node.name}-${component}-`).catch(
+  const tempFolder = await createCleanTempFolder(folder, `ledgerhold-${node.name}-${component}-`).catch(
     (error: unknown) => {
       throw createWriteError(getFileErrorCodeOrFallback(error));
     },
@@ -121,7 +121,7 @@ async function captureWalletFile(
 }
 
 /** First erases folders with this prefix that a killed run left behind, because they contain private keys. */
-async function shredLeftoversAndCreateTempFolder(parent: string, prefix: string): Promise<string> {
+async function createCleanTempFolder(parent: string, prefix: string): Promise<string> {
   const leftovers = (await readdir(parent)).filter((name) => name.startsWith(prefix));
   for (const name of leftovers) await shredPath(join(parent, name));
   return await mkdtemp(join(parent, prefix));

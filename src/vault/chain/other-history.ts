@@ -8,7 +8,7 @@ import type { Document } from '../documents.ts';
 import { findHeadSeq } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
-import { verifyManifestLocationAndSignature, verifyPreviousDigestAndUniqueSlot } from '../verify-log.ts';
+import { verifyManifestOrigin, verifyPreviousDigestAndUniqueSlot } from '../verify-log.ts';
 import { HISTORY } from './history.ts';
 
 /**
@@ -30,7 +30,7 @@ export async function verifyChainManifestsOfOtherCopy(
     const last = await findHeadSeq(vault, HISTORY, node);
     const entries = await mapConcurrent(createSeqRange(last), (seq) => {
       signal.throwIfAborted();
-      return verifyManifestLocationAndSignature(context, HISTORY, seq);
+      return verifyManifestOrigin(context, HISTORY, seq);
     });
     for (const [index, { manifest, findings: own }] of entries.entries()) {
       const found = [...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, index + 1, before)];

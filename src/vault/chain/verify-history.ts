@@ -9,7 +9,7 @@ import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
 import type { Trust } from '../trust.ts';
-import { noteUncitedAndForeignChainObjects } from '../uncited.ts';
+import { noteStrayChainObjects } from '../uncited.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 import {
   type CheckpointBaseline,
@@ -17,7 +17,7 @@ import {
   readOrAddFinding,
   reportManifestNumberZero,
   type VerifyContext,
-  verifyManifestLocationAndSignature,
+  verifyManifestOrigin,
   verifyPreviousDigestAndUniqueSlot,
 } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
@@ -118,7 +118,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     if (manifest === undefined) continue;
     const { value, sha256 } = manifest;
     signers.add(value.signer);
-    const applied = checkAndApplyRecordsToCanonicalList(context, value, records, { knownRecords, canonical });
+    const applied = applyManifestRecords(context, value, records, { knownRecords, canonical });
     if (manifest === branchHead) branch = { head: manifest, records: canonical.map(({ record }) => record.value) };
     findings.push(...applied.findings, ...agreement.findings);
     for (const { record } of records) {
@@ -152,7 +152,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings);
   const isNew = options.known?.isNew ?? (() => true);
   const cited = new Set(units.flatMap(({ objects }) => objects.map(({ key }) => key)));
-  findings.push(...noteUncitedAndForeignChainObjects(node, [...sizes.keys()].filter(isNew), cited));
+  findings.push(...noteStrayChainObjects(node, [...sizes.keys()].filter(isNew), cited));
   const head = canonical.at(-1)?.record.value.end ?? known.head;
   const report = {
     node,
@@ -172,7 +172,7 @@ interface ReadRecord {
 
 /** Reads a manifest, its records and its agreement. */
 async function readManifestWithRecords(context: VerifyContext, seq: number) {
-  const link = await verifyManifestLocationAndSignature(context, HISTORY, seq);
+  const link = await verifyManifestOrigin(context, HISTORY, seq);
   const value = link.manifest?.value;
   if (value === undefined) return { ...link, records: [], agreement: { agreement: undefined, findings: [] } };
   const readRecord = async ({ key }: ChainManifest['records'][number]): Promise<ReadRecord> => {
@@ -187,7 +187,7 @@ async function readManifestWithRecords(context: VerifyContext, seq: number) {
 }
 
 /** Adds the manifest's new `records` to the canonical list, and removes the records that it orphans. */
-function checkAndApplyRecordsToCanonicalList(
+function applyManifestRecords(
   { node, network }: VerifyContext,
   value: ChainManifest,
   records: readonly ReadRecord[],

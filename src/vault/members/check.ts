@@ -20,7 +20,7 @@ export interface CheckPorts extends RegistryPorts {
  * Tests a member's destination by using it, and records the result. Rejects with `MemberUnavailable`, with the reason
  * of `signal`, or with `MemberActRefused` if another destination was registered meanwhile.
  */
-export async function checkDestinationAndRecordResult(ports: CheckPorts, member: Member): Promise<Member> {
+export async function runDestinationCheck(ports: CheckPorts, member: Member): Promise<Member> {
   const destination = ports.openDestination(member);
   const faults = [...(await destination.check(ports.signal))];
   const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
@@ -45,7 +45,7 @@ async function probeReadAccess(
 }
 
 /**
- * Like `checkDestinationAndRecordResult`, for checks that are repeated: if the store does not answer, the member becomes degraded. This is
+ * Like `runDestinationCheck`, for checks that are repeated: if the store does not answer, the member becomes degraded. This is
  * recorded once for each try, and not for a suspended member. Resolves to the member after the check. Rejects with
  * `MemberActRefused`.
  */
@@ -54,7 +54,7 @@ export async function checkMemberOrMarkDegraded(
   member: Member,
 ): Promise<{ readonly member: Member; readonly unanswered?: MemberUnavailable }> {
   try {
-    return { member: await checkDestinationAndRecordResult(ports, member) };
+    return { member: await runDestinationCheck(ports, member) };
   } catch (error) {
     if (!(error instanceof MemberUnavailable)) throw error;
     const isAlreadyRecorded = member.state === 'degraded' && !isDeliveryDue(member, ports.clock.now());
@@ -68,7 +68,7 @@ export async function checkMemberOrMarkDegraded(
 export async function recheckMemberIfDiskReturned(ports: CheckPorts, member: Member): Promise<void> {
   if (!isSuspendedForMissingDisk(member)) return;
   const faults = await ports.openDestination(member).check(ports.signal);
-  if (faults.length === 0) await checkDestinationAndRecordResult(ports, member);
+  if (faults.length === 0) await runDestinationCheck(ports, member);
 }
 
 const CHECK_CONCURRENCY = 16;

@@ -70,7 +70,7 @@ export async function deliverToMembers(
   ports: DeliverPorts,
   members: readonly Member[],
   options: DeliverOptions = {},
-): Promise<{ readonly ends: DeliveryResult[]; readonly failures: readonly unknown[] }> {
+): Promise<{ readonly results: DeliveryResult[]; readonly failures: readonly unknown[] }> {
   const asOf = ports.clock.now();
   const getReporter = shareComparisons(members.slice(0, MEMBER_CONCURRENCY));
   const deliver = async (member: Member) => {
@@ -84,7 +84,7 @@ export async function deliverToMembers(
   const all = await mapConcurrent(members, deliver, MEMBER_CONCURRENCY);
   // Damage in the vault gives the same error for every member, so each error is returned once.
   const failures = new Map(all.flatMap(({ failures }) => failures).map((error) => [String(error), error]));
-  return { ends: all.flatMap(({ end }) => end ?? []), failures: [...failures.values()] };
+  return { results: all.flatMap(({ end }) => end ?? []), failures: [...failures.values()] };
 }
 
 /** Delivers to one member, based on its registry state as it was read at the given time. Never rejects. */

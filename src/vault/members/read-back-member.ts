@@ -1,7 +1,7 @@
 import { MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
 import { allowsReadBack, findNextReadBackPosition, isReadBackDue } from '../../core/members/read-back.ts';
-import { type CheckPorts, checkDestinationAndRecordResult } from './check.ts';
+import { type CheckPorts, runDestinationCheck } from './check.ts';
 import type { ReceiptPorts } from './deliveries.ts';
 import { updateMember } from './members.ts';
 import { appendReadBack, loadNewestReadBack } from './read-backs.ts';
@@ -69,7 +69,7 @@ async function updateMemberAfterReadBackError(
   const { member: id, since } = member;
   try {
     if (error instanceof ReadsTakenBack) {
-      await checkDestinationAndRecordResult(ports, member);
+      await runDestinationCheck(ports, member);
       return { outcome: 'idle' };
     }
     if (!(error instanceof MemberRefused || error instanceof MemberUnavailable)) throw error;

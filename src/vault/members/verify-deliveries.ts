@@ -71,7 +71,7 @@ export async function listNewestReceiptAndReadBackSeqs(vault: Vault): Promise<Me
  * Verifies the receipts and proofs of members, one member at a time. They must be numbered without a gap, signed by
  * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports and the signers.
  */
-export async function verifyReceiptsAndReadBacksOfMembers(
+export async function verifyMemberDeliveries(
   context: VerifyContext,
   heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
@@ -80,8 +80,7 @@ export async function verifyReceiptsAndReadBacksOfMembers(
   const signers = new Set<string>();
   if (heads.length === 0) return { members, signers };
   const shared = await buildDeliverableObjectIndex(context.vault, units);
-  for (const each of heads)
-    members.push(await verifyMemberRegistryReceiptsAndReadBacks({ ...context, shared, signers }, each));
+  for (const each of heads) members.push(await verifyMemberRecords({ ...context, shared, signers }, each));
   return { members, signers };
 }
 
@@ -106,10 +105,7 @@ interface MemberContext extends DeliveryContext {
   readonly registry: VerifiedRegistry;
 }
 
-async function verifyMemberRegistryReceiptsAndReadBacks(
-  shared: DeliveryContext,
-  heads: MemberHeads,
-): Promise<MemberReport> {
+async function verifyMemberRecords(shared: DeliveryContext, heads: MemberHeads): Promise<MemberReport> {
   const found = createCappedFindingCollector();
   const registry = await verifyMemberVersions(shared, heads.member);
   found.add(registry.findings);

@@ -45,7 +45,7 @@ export async function verifyMemberVersions(
       const isOwn = value.member === id && value.n === n && value.network === (network ?? value.network);
       if (isOwn) versions.set(n, value);
       else findings.push(createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.member}`));
-      findings.push(...(isOwn ? verifyVersionDigestLinkAndDestination(document, n === 1 ? null : before) : []));
+      findings.push(...(isOwn ? verifyRegistryVersion(document, n === 1 ? null : before) : []));
     }
     before = document;
   }
@@ -53,7 +53,7 @@ export async function verifyMemberVersions(
 }
 
 /** Verifies a version's checksum, link and destination. `before`: null for the first, undefined if unreadable. */
-function verifyVersionDigestLinkAndDestination(
+function verifyRegistryVersion(
   { key, value }: Document<Member>,
   before: Document<Member> | null | undefined,
 ): Finding[] {

@@ -136,9 +136,11 @@ async function readSets(
     const sealedAt = getTime(report);
     const backup = { id: report.set, seq, key, sha256, sealedAt, dataAt: sealedAt, isExpired: report.expired };
     const manifest = await readCited(vault, { key, sha256 }, Manifest);
-    const ends = await Promise.all((manifest?.components ?? []).map(({ end }) => readCited(vault, end, EndReceipt)));
-    const receipts = ends.filter((each) => each !== undefined);
-    if (manifest === undefined || receipts.length < ends.length) return [{ ...backup, status: 'violated' }];
+    const endReceipts = await Promise.all(
+      (manifest?.components ?? []).map(({ end }) => readCited(vault, end, EndReceipt)),
+    );
+    const receipts = endReceipts.filter((each) => each !== undefined);
+    if (manifest === undefined || receipts.length < endReceipts.length) return [{ ...backup, status: 'violated' }];
     const dataAt = Math.min(sealedAt, ...receipts.map((end) => Date.parse(getStateTime(end))));
     return [
       {

@@ -39,7 +39,7 @@ export async function storeAbsentIdentitiesMarker(
 ): Promise<Captured> {
   const startedAt = toInstant(clock.now());
   const { network, node, slot, fence, component, prefix } = order;
-  const earlier = await findParticipantAndLastSetWithIdentities(vault, node);
+  const earlier = await findIdentitiesHistory(vault, node);
   const wanted = AbsentIdentities.parse({
     format: 'ledgerhold/identities-absent/1',
     network,
@@ -93,7 +93,7 @@ async function putIfAbsentAndReadStored(
 const MAX_SETS_SEARCHED = 50;
 
 /** The node's participant and its last set with identities. Later sets without identities name this set. */
-async function findParticipantAndLastSetWithIdentities(
+async function findIdentitiesHistory(
   vault: Vault,
   node: string,
 ): Promise<{ readonly participant?: string; readonly lastIn?: string }> {

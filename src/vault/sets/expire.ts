@@ -52,7 +52,7 @@ export async function expireSet(
   reasons: readonly string[],
   ports: ExpirePorts,
 ): Promise<Expired> {
-  const removed = await ensureTombstoneAndListRemovedArtifacts(stored, reasons, ports);
+  const removed = await ensureTombstone(stored, reasons, ports);
   let bytes = 0;
   const gone: string[] = [];
   const busy: string[] = [];
@@ -77,11 +77,7 @@ async function removeSnapshot(
 }
 
 /** Writes the signed tombstone, unless there is one. Resolves to the artifacts that it lists. */
-async function ensureTombstoneAndListRemovedArtifacts(
-  { manifest, tombstone }: StoredSet,
-  reasons: readonly string[],
-  ports: ExpirePorts,
-) {
+async function ensureTombstone({ manifest, tombstone }: StoredSet, reasons: readonly string[], ports: ExpirePorts) {
   if (tombstone !== undefined) return tombstone.value.removed;
   const { network, node, seq, components } = manifest.value;
   const removed = components.flatMap(({ artifacts }) => artifacts);

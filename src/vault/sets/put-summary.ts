@@ -87,14 +87,15 @@ async function findPositionBreaks(
   const last = previous && (await readIfIntact(vault, getManifestKey(previous.node, previous.seq), Manifest));
   const compared = [...(last ? [last] : []), ...manifests.filter(({ value }) => value.seq > (previous?.seq ?? 0))];
   const readEndReceipts = async ({ value }: StoredManifest) => {
-    const ends = await Promise.all(value.components.map(({ end }) => readIfIntact(vault, end.key, EndReceipt)));
-    const intact = ends.filter((end, index) => end?.sha256 === value.components[index]?.end.sha256);
-    return { seq: value.seq, ends: intact.flatMap((end) => end?.value ?? []) };
+    const endReceipts = await Promise.all(value.components.map(({ end }) => readIfIntact(vault, end.key, EndReceipt)));
+    const intact = endReceipts.filter((end, index) => end?.sha256 === value.components[index]?.end.sha256);
+    return { seq: value.seq, endReceipts: intact.flatMap((end) => end?.value ?? []) };
   };
   const breaks = new Set<number>(previous?.breaks);
   let before: Awaited<ReturnType<typeof readEndReceipts>> | undefined;
   for await (const set of mapLazilyInGrowingBatches(compared, readEndReceipts)) {
-    if (before !== undefined && !continuesPositions(before.ends, set.ends)) breaks.add(before.seq).add(set.seq);
+    if (before !== undefined && !continuesPositions(before.endReceipts, set.endReceipts))
+      breaks.add(before.seq).add(set.seq);
     before = set;
   }
   return [...breaks];

@@ -13,7 +13,7 @@ import type { Trust } from '../trust.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
 import { verifySize } from '../verify-size.ts';
-import { type SetVerification, verifySetReceiptsOrderAndPositions } from './verify-set.ts';
+import { type SetVerification, verifyBackupContents } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
 export interface SetStatus {
@@ -59,7 +59,7 @@ export async function verifySetWithoutReadingArtifacts(
     const expired = tombstone !== undefined;
     return { seq, manifest, sealedAt: undefined, findings, expired, files: [], archived: [], receipts: new Map() };
   }
-  const proof = await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol);
+  const proof = await verifyBackupContents(vault, manifest, lookupProtocol);
   const { missing, ...files } = await findFiles(vault, manifest, proof);
   // A second vault may still have all files of a set that has expired in the first.
   const expired = tombstone !== undefined && missing.length > 0;

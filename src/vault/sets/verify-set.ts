@@ -37,7 +37,7 @@ export interface SetVerification {
  * Verifies one set from its documents: the receipts are those that the manifest cites, the captures follow the order
  * that the *protocol* requires (whatever the manifest says), and the positions agree. Reads no artifact.
  */
-export async function verifySetReceiptsOrderAndPositions(
+export async function verifyBackupContents(
   vault: Vault,
   { value: manifest, key }: StoredManifest,
   getProtocol: (name: string) => Protocol,

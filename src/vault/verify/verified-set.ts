@@ -4,7 +4,7 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
-import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
+import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type SetReport, verifySets } from './verify.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
@@ -46,7 +46,7 @@ export async function loadVerifiedSet(
   const [node = '', seq = ''] = report.set.split('/');
   const manifest = await readManifest(vault, node, Number(seq));
   if (manifest === undefined) throw new NoSuchSet(report.set, []);
-  return { manifest, report, proof: await verifySetReceiptsOrderAndPositions(vault, manifest, lookupProtocol) };
+  return { manifest, report, proof: await verifyBackupContents(vault, manifest, lookupProtocol) };
 }
 
 /** Reads every byte that a set has of one component. */

@@ -208,15 +208,14 @@ async function verifySetNamedByDrillRecord(
 ): Promise<Finding[]> {
   if (network !== undefined && value.network !== network)
     return [createViolation('DRILL_WRONG', key, `${key} is about the network ${value.network}, not ${network}`)];
-  if (key.startsWith(getDrillsPrefix(value.node)))
-    return verifyNamedManifestExistsAndMatches(vault, key, value, 'DRILL_WRONG');
+  if (key.startsWith(getDrillsPrefix(value.node))) return verifyCitedManifest(vault, key, value, 'DRILL_WRONG');
   return [createViolation('DRILL_WRONG', key, describeMovedRecord(key, value))];
 }
 
 async function verifySetNamedByRestoreEntry(vault: Vault, { key, value }: Document<RestoreEntry>): Promise<Finding[]> {
   const { node, set, manifest } = value;
   if (set === undefined && manifest === undefined) return [];
-  return verifyNamedManifestExistsAndMatches(vault, key, { node, set: set ?? 'no backup', manifest }, 'RESTORE_WRONG');
+  return verifyCitedManifest(vault, key, { node, set: set ?? 'no backup', manifest }, 'RESTORE_WRONG');
 }
 
 interface NamedSet {
@@ -229,12 +228,7 @@ const describeMovedRecord = (key: string, { set, node }: NamedSet): string =>
   `${key} is about ${set} of ${node}: moved, or not written by this software`;
 
 /** Checks that the set named by a drill or restore exists. This detects that a node's manifests were removed. */
-async function verifyNamedManifestExistsAndMatches(
-  vault: Vault,
-  key: string,
-  named: NamedSet,
-  code: string,
-): Promise<Finding[]> {
+async function verifyCitedManifest(vault: Vault, key: string, named: NamedSet, code: string): Promise<Finding[]> {
   const { node, set, manifest } = named;
   const seq = Number(set.slice(node.length + 1));
   if (set !== formatSetId(node, seq)) return [createViolation(code, key, describeMovedRecord(key, named))];

@@ -18,12 +18,12 @@ import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
 import {
   listNewestReceiptAndReadBackSeqs,
   type MemberReport,
-  verifyReceiptsAndReadBacksOfMembers,
+  verifyMemberDeliveries,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
 import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
-import { type SetVerification, verifySetReceiptsOrderAndPositions } from '../sets/verify-set.ts';
+import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
@@ -195,7 +195,7 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
   const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
   const context = { ...options, network, trust };
   const { members, signers: memberSigners } = await (options.known === undefined
-    ? verifyReceiptsAndReadBacksOfMembers(context, memberHeads, units)
+    ? verifyMemberDeliveries(context, memberHeads, units)
     : verifyMembersSinceCheckpoint(context, memberHeads, units, options.known.log.members));
   for (const signer of memberSigners) found.signers.add(signer);
   if (isWhole) findings.push(...(await verifyRegistryOfUndeliveredMembers({ vault, network, trust }, memberHeads)));
@@ -411,7 +411,7 @@ async function verifySetAndBuildReport(
     const { findings } = entry;
     return { ...brief, status: getWorstFindingStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
   }
-  const proof = await verifySetReceiptsOrderAndPositions(options.vault, manifest, options.lookupProtocol);
+  const proof = await verifyBackupContents(options.vault, manifest, options.lookupProtocol);
   const { revivesExpired = options.sets !== undefined } = options;
   const expired =
     entry.tombstone !== undefined && !(revivesExpired && (await hasAllFiles(options.vault, proof, stored.sizes)));

@@ -5,7 +5,7 @@ import { isDeliveryDue, type Member } from '../../../src/core/members/members.ts
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { checkDestinationAndRecordResult } from '../../../src/vault/members/check.ts';
+import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
@@ -104,7 +104,7 @@ class Run {
     await this.#s3.open(id, bucket, { versions: id !== HIJACKED });
     const destination = { ...this.#s3.openDestination(id), bucket };
     const { value } = await updateMember(this.#ports, id, { what: 'register', destination });
-    expect((await checkDestinationAndRecordResult(this.#ports, value)).check?.faults).toEqual([]);
+    expect((await runDestinationCheck(this.#ports, value)).check?.faults).toEqual([]);
     await updateMember(this.#ports, id, { what: 'set', environmentBackupTarget: true });
   }
 
@@ -207,7 +207,7 @@ class Run {
       const member = (await readMember(this.#vault, id))?.value;
       if (member?.state !== 'suspended') continue;
       count('resumed');
-      expect((await checkDestinationAndRecordResult(this.#ports, member)).check?.faults).toEqual([]);
+      expect((await runDestinationCheck(this.#ports, member)).check?.faults).toEqual([]);
       await updateMember(this.#ports, id, { what: 'resume' });
     }
     await this.deliver();

@@ -16,7 +16,7 @@ import type { Member } from '../../../src/core/members/members.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { checkDestinationAndRecordResult } from '../../../src/vault/members/check.ts';
+import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { readBackAndVerifyMemberFiles } from '../../../src/vault/members/read-back-member.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
@@ -233,7 +233,7 @@ if (binary === undefined) {
       const ports = { ...registry, signer: history.keys.signer, openDestination: () => destination, signal: never };
       const place = { kind: 'bucket', bucket, region: 'us-east-1', account } as const;
       const readable = (await updateMember(registry, 'readable', { what: 'register', destination: place })).value;
-      expect((await checkDestinationAndRecordResult(ports, readable)).check).toMatchObject({ faults: [], reads: true });
+      expect((await runDestinationCheck(ports, readable)).check).toMatchObject({ faults: [], reads: true });
       const closed = fixture.destination('bank-b', { copies: false });
       expect(await closed.mayRead?.(never)).toBe(false);
       const target = (await updateMember(registry, 'readable', { what: 'set', environmentBackupTarget: true })).value;
@@ -257,7 +257,7 @@ if (binary === undefined) {
       await client.send(new PutObjectCommand({ ...at, Body: Buffer.from(bytes ?? []).fill(0, 0, 1) }));
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['TAMPERED']);
       await client.send(new DeleteObjectCommand(at));
-      await checkDestinationAndRecordResult(ports, (await readMember(vault, 'readable'))?.value ?? target);
+      await runDestinationCheck(ports, (await readMember(vault, 'readable'))?.value ?? target);
       await updateMember(registry, 'readable', { what: 'resume' });
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['MISSING_AT_MEMBER']);
     });

@@ -31,7 +31,7 @@ import type { Worker } from '../../../src/features/lightning/plugin/supervisor.t
 import type { AnyWrite, NodeReport } from '../../../src/features/lightning/ports.ts';
 import type { ReplicaServer } from '../../../src/features/lightning/replica/server.ts';
 import type { RestoreSourceName } from '../../../src/features/lightning/restore/decide.ts';
-import { takeOverAndRestoreNewestDatabase } from '../../../src/features/lightning/restore/restore.ts';
+import { restoreNewestDatabase } from '../../../src/features/lightning/restore/restore.ts';
 import { packStatements } from '../../../src/features/lightning/statements.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
 import { dumpDatabaseContents } from './contents.ts';
@@ -338,7 +338,7 @@ export class FaultSimulation {
     const home = this.#newHome();
     const to = join(home, 'lightningd.sqlite3');
     const restore = (...lost: RestoreSourceName[]) =>
-      takeOverAndRestoreNewestDatabase({
+      restoreNewestDatabase({
         connect: (lease = 0) => this.#connect(lease),
         others: [],
         lost,

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { assertNoVaultOrMemberFolderOverlap } from '../../../src/features/members/folders.ts';
+import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
 import {
   listMembersServedByThisMachine,
   resumeMembersWhoseDiskReturned,
@@ -31,9 +31,9 @@ test.each(['share', 'share/inner', '.'])(
   'a folder that shares files with another member’s is refused: %s',
   async (path) => {
     const registry = await registered();
-    await expect(assertNoVaultOrMemberFolderOverlap(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
-    await assertNoVaultOrMemberFolderOverlap(registry, 'bank-b', join(home, 'share-of-bank-b'));
-    await assertNoVaultOrMemberFolderOverlap(registry, 'bank-a', join(home, path));
+    await expect(assertSeparateFolder(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
+    await assertSeparateFolder(registry, 'bank-b', join(home, 'share-of-bank-b'));
+    await assertSeparateFolder(registry, 'bank-a', join(home, path));
   },
 );
 

@@ -64,7 +64,10 @@ test('a delivery ends the lag of a member, and leaves receipts', async () => {
   assertMatchesSchema(json.MemberListJson, json.toMemberListJson(before));
 
   const delivery = await deliverToMembers(ctx, {});
-  expect(delivery).toMatchObject({ status: 'DELIVERED', ends: [{ member, outcome: 'whole', totals: { files: 1 } }] });
+  expect(delivery).toMatchObject({
+    status: 'DELIVERED',
+    results: [{ member, outcome: 'whole', totals: { files: 1 } }],
+  });
   assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
   expect((await listMembers(ctx)).members[0]?.status.chains).toMatchObject([{ manifests: 0 }]);
 

@@ -11,7 +11,7 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createFolderDestination } from '../../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { checkDestinationAndRecordResult } from '../../../src/vault/members/check.ts';
+import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
@@ -113,7 +113,7 @@ class Run {
     await mkdir(path, { recursive: true });
     const act = (what: Parameters<typeof updateMember>[2]) => updateMember(this.#registry, member, what);
     const registered = await act({ what: 'register', destination: { kind: 'folder', path } });
-    await checkDestinationAndRecordResult(this.#registry, registered.value);
+    await runDestinationCheck(this.#registry, registered.value);
     await act({ what: 'set', environmentBackupTarget: true });
   }
 

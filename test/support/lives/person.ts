@@ -1,4 +1,4 @@
-import type { Finding } from '../../../src/core/findings.ts';
+import type { HealthFinding } from '../../../src/core/findings.ts';
 import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
 import { registerAndCheckMember } from '../../../src/features/members/add.ts';
@@ -208,7 +208,7 @@ async function endRollback(world: World, keptId: string): Promise<void> {
 }
 
 /** Does what the remedies say, each once. */
-export async function followRemedies(world: World, problems: readonly Pick<Finding, 'remedy'>[]): Promise<void> {
+export async function followRemedies(world: World, problems: readonly Pick<HealthFinding, 'remedy'>[]): Promise<void> {
   for (const [words, act] of ACTIONS) {
     const matches = problems
       .flatMap(({ remedy = '' }) => [words.exec(remedy) ?? []])

@@ -20,7 +20,7 @@ import { listBackupWarnings } from '../../../src/features/backup/warnings.ts';
 import { listConfiguredCheckedNodes } from '../../../src/features/checks/checked-nodes.ts';
 import { positionsCheck } from '../../../src/features/checks/positions.ts';
 import { CHECKS } from '../../../src/features/checks/registry.ts';
-import { assertNoVaultOrMemberFolderOverlap } from '../../../src/features/members/folders.ts';
+import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
 import { createDestinationOpener } from '../../../src/features/members/open-destination.ts';
 import { readCurrentPosition, withDatabaseSnapshot } from '../../../src/features/restore/plan/parts.ts';
 import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarm-setup.ts';
@@ -99,7 +99,7 @@ function installMachine(): void {
   replaceFunction(assertSpaceForNextSet, () => doNothing);
   replaceFunction(refillReserveFile, () => doNothing);
   replaceFunction(probeStateFolder, () => doNothing);
-  replaceFunction(assertNoVaultOrMemberFolderOverlap, () => doNothing);
+  replaceFunction(assertSeparateFolder, () => doNothing);
   replaceFunction(restartStoppedNodesOrWarn, () => doNothing);
   replaceFunction(findErrorIfNodeHalted, () => doNothing);
   replaceFunction(describeUnreadableServiceState, () => () => undefined);

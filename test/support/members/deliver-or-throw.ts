@@ -2,7 +2,7 @@ import { type DeliveryResult, deliverToMembers } from '../../../src/vault/member
 
 /** Calls `deliverToMembers`, and rejects with its first failure so that none goes unnoticed. */
 export async function deliverOrThrow(...args: Parameters<typeof deliverToMembers>): Promise<DeliveryResult[]> {
-  const { ends, failures } = await deliverToMembers(...args);
+  const { results, failures } = await deliverToMembers(...args);
   if (failures.length > 0) throw failures[0];
-  return ends;
+  return results;
 }

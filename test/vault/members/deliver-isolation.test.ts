@@ -3,7 +3,7 @@ import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { NotADocument, putSigned } from '../../../src/vault/documents.ts';
-import { checkDestinationAndRecordResult } from '../../../src/vault/members/check.ts';
+import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
@@ -142,7 +142,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     const before = (await readMember(vault, 'bank-a'))?.value as Member;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/elsewhere' } });
     const ports = { ...registry, openDestination: () => storeOf('bank-a') };
-    await expect(checkDestinationAndRecordResult(ports, before)).rejects.toMatchObject({ name: 'MemberActRefused' });
+    await expect(runDestinationCheck(ports, before)).rejects.toMatchObject({ name: 'MemberActRefused' });
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('invited');
   });
 

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type Deliverable, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { checkDestinationAndRecordResult } from '../../../src/vault/members/check.ts';
+import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
@@ -108,7 +108,7 @@ describe('a delivery to a store that never answers', () => {
     storeOf('bank-a').fault = 'stuck';
     const time = new VirtualTime();
     const member = (await readMember(vault, 'bank-a'))?.value as Member;
-    const check = checkDestinationAndRecordResult({ ...registry, openDestination: boundedBy(time) }, member);
+    const check = runDestinationCheck({ ...registry, openDestination: boundedBy(time) }, member);
     await expect(time.drive(check)).rejects.toBeInstanceOf(MemberUnavailable);
     expect(time.now()).toBe(LIMIT);
   });

@@ -4,7 +4,7 @@ import type { Reading, Verdict } from '../../../src/core/sets/positions.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { getProtocol as registered } from '../../../src/protocols/registry.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
-import { verifySetReceiptsOrderAndPositions } from '../../../src/vault/sets/verify-set.ts';
+import { verifyBackupContents } from '../../../src/vault/sets/verify-set.ts';
 import { verifySetContents } from '../../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -81,7 +81,7 @@ describe('the verdict that a manifest states', () => {
     const manifest = await readManifest(vault, 'toy-1', 1);
     if (manifest?.value.verdict.status !== 'unknown') throw new Error('the toy is unknown');
     const codes = async (verdict: Verdict) => {
-      const { findings } = await verifySetReceiptsOrderAndPositions(
+      const { findings } = await verifyBackupContents(
         vault,
         { ...manifest, value: { ...manifest.value, verdict } },
         () => toyProtocol,

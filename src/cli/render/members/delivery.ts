@@ -18,16 +18,16 @@ export function formatDelivery(result: DeliverResult): string[] {
   const started = result.execution === undefined ? [] : [`Started ${result.execution}`];
   if (result.status === 'STARTED')
     return [...started, 'The deliveries have started: `ledgerhold members list` shows their progress.'];
-  const { ends, unreadable, damages } = result;
+  const { results, unreadable, damages } = result;
   return [
     ...formatTable(
-      ends.map(({ member, outcome, objects, totals }) => [
+      results.map(({ member, outcome, objects, totals }) => [
         member,
         OUTCOME_LABELS[outcome],
         `${formatCount(objects, 'object')} now, ${formatCount(totals.files, 'file')} and ${formatBytes(totals.bytes)} in all`,
       ]),
     ),
-    ...ends.flatMap(({ member, fault }) =>
+    ...results.flatMap(({ member, fault }) =>
       fault === undefined ? [] : [`${member}: ${fault.name}: ${fault.message}`, `  ${fault.remedy}`],
     ),
     ...unreadable.flatMap(formatUnreadableMember),

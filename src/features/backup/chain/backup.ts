@@ -27,15 +27,14 @@ export interface ChainBackup extends ChainResult, RunWarnings {
 /** Exports a chain's new blocks: on AWS if the chain is deployed there, otherwise on this machine. */
 export async function backUpChain(ctx: Context, node: EthereumNode, request: BackupRequest): Promise<ChainBackup> {
   const deployment = getDeploymentIfChainRunsOnAws(ctx.config, node);
-  if (deployment !== undefined)
-    return readBackupSummaryAndReportWarnings(ctx, await runChainOnAws(ctx, node, request, deployment), []);
+  if (deployment !== undefined) return summarizeRun(ctx, await runChainOnAws(ctx, node, request, deployment), []);
   const { clock, signal } = ctx;
   const warn = createWarningReporter(ctx);
   await restartStoppedNodesOrWarn(ctx, clock, warn);
   const keyWarnings = await listSigningKeyWarnings(ctx);
   for (const warning of keyWarnings) warn(warning);
   const progress = createChainProgressCallbacks({ note: (message) => ctx.report({ type: 'progress', message }) });
-  return readBackupSummaryAndReportWarnings(
+  return summarizeRun(
     ctx,
     await runChainBackupLocally(ctx, node, request, { clock, signal, warn, ...progress }),
     keyWarnings,
@@ -43,7 +42,7 @@ export async function backUpChain(ctx: Context, node: EthereumNode, request: Bac
 }
 
 /** Reads the files and warnings of a sealed run from the vault, and reports these warnings. */
-async function readBackupSummaryAndReportWarnings(
+async function summarizeRun(
   ctx: Context,
   result: ChainResult & Pick<ChainBackup, 'execution'>,
   earlierWarnings: readonly string[],

@@ -18,9 +18,7 @@ const namesCheck = createNameAvailabilityCheck(async (region) => ({
 const secretsCheck = createReferencedSecretsExistCheck(async (region) =>
   (await importAccountModule()).createResourceExistenceChecks(region),
 );
-const lockCheck = createRetainedObjectLockCheck(
-  async () => (await importAccountModule()).fetchDefaultAndFormatFileLockModes,
-);
+const lockCheck = createRetainedObjectLockCheck(async () => (await importAccountModule()).fetchLockModes);
 
 /** All checks before a network is deployed for the first time. */
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [

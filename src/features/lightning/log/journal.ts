@@ -43,7 +43,7 @@ interface PendingEntry extends JournalEntry {
  * a sync writes only data, however busy the file system is. While one file is filled, the logs sync the other file's
  * entries to their own files. After a crash both files are replayed into the logs.
  */
-export class Journal {
+export class WriteJournal {
   readonly folder: string;
   readonly #size: number;
   readonly #files: readonly [number, number];
@@ -70,12 +70,12 @@ export class Journal {
   }
 
   /** Replays the last process's entries into the logs in the subfolders. Call this before opening any log. */
-  static open(folder: string, fileSizeBytes: number = JOURNAL_FILE_BYTES): Journal {
+  static open(folder: string, fileSizeBytes: number = JOURNAL_FILE_BYTES): WriteJournal {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const epoch = replayJournalIntoLogs(folder) + 1;
     const files = [0, 1].map((n) => openPreallocated(getJournalPath(folder, n), fileSizeBytes)) as [number, number];
     syncFolderSync(folder);
-    return new Journal(folder, fileSizeBytes, files, epoch);
+    return new WriteJournal(folder, fileSizeBytes, files, epoch);
   }
 
   /** Resolves when the bytes are on stable storage and `log` has accepted them. Rejects with `TargetAway`. */

@@ -11,7 +11,7 @@ import { classifyWrite } from './decide.ts';
 import { assertLogTrusted } from './distrust.ts';
 import { LogDamaged } from './errors.ts';
 import { getLogPath, listFilesBeforeNewestSnapshot, listNewestSnapshotAndLogs } from './files.ts';
-import type { Journal } from './journal.ts';
+import type { WriteJournal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecordsUntilIncomplete } from './read.ts';
 import { encodeRecord, type LogRecord, RECORD } from './record.ts';
@@ -22,14 +22,20 @@ const openAsync = promisify(open);
 /** The writes of one node on stable storage. Only one process may have it open. */
 export class WriteLog {
   readonly folder: string;
-  readonly #journal: Journal;
+  readonly #journal: WriteJournal;
   readonly #state: LogState;
   readonly #mark: AcknowledgedMark;
   #file: LogFile;
   /** Resolves when all queued operations have finished. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  private constructor(folder: string, journal: Journal, state: LogState, mark: AcknowledgedMark, end: LogPosition) {
+  private constructor(
+    folder: string,
+    journal: WriteJournal,
+    state: LogState,
+    mark: AcknowledgedMark,
+    end: LogPosition,
+  ) {
     this.folder = folder;
     this.#journal = journal;
     this.#state = state;
@@ -41,7 +47,7 @@ export class WriteLog {
    * Reads and checks the entire log. Truncates a final write that was torn by a power loss, since it was never
    * acknowledged. Throws `LogDamaged` if anything else is incomplete.
    */
-  static open(folder: string, journal: Journal): WriteLog {
+  static open(folder: string, journal: WriteJournal): WriteLog {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     syncFolderSync(dirname(folder));
     assertLogTrusted(folder);

@@ -8,7 +8,7 @@ import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs, removeUnfinishedFiles } from '../log/files.ts';
 import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
-import type { Journal } from '../log/journal.ts';
+import type { WriteJournal } from '../log/journal.ts';
 import { WriteLog } from '../log/log.ts';
 import type { LogRecord } from '../log/record.ts';
 import { startNewLogFromDatabase } from '../log/reset.ts';
@@ -30,7 +30,7 @@ export class ReplicatedNode {
   readonly name: string;
   readonly maintenance: LogMaintenance;
   readonly #folder: string;
-  readonly #journal: Journal;
+  readonly #journal: WriteJournal;
   readonly #lease: Lease;
   /** Set if the node may continue without this replica. A restore then needs the spool whose id this holds. */
   readonly #spoolMark: FileFlag;
@@ -43,7 +43,7 @@ export class ReplicatedNode {
   /** The `node_id` of the database. */
   #owner: string | undefined;
 
-  constructor(name: string, folder: string, journal: Journal, options: MaintenanceOptions) {
+  constructor(name: string, folder: string, journal: WriteJournal, options: MaintenanceOptions) {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     removeUnfinishedFiles(folder);
     this.name = name;
@@ -301,7 +301,7 @@ const createRowMismatchError = (version: number, table: string): WriteRefused =>
   );
 
 /** Returns the error of a damaged log instead of throwing it, so that the other nodes are still served. */
-function openLogOrReturnError(folder: string, journal: Journal): WriteLog | LedgerholdError {
+function openLogOrReturnError(folder: string, journal: WriteJournal): WriteLog | LedgerholdError {
   try {
     return WriteLog.open(folder, journal);
   } catch (error) {

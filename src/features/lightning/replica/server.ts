@@ -4,7 +4,7 @@ import { createServer } from 'node:tls';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { WriteRefused } from '../errors.ts';
 import { createSelfSignedTlsCredentials } from '../identity.ts';
-import { Journal } from '../log/journal.ts';
+import { WriteJournal } from '../log/journal.ts';
 import { AddressUnusable } from './errors.ts';
 import type { MaintenanceOptions } from './maintenance.ts';
 import { ReplicatedNode } from './node.ts';
@@ -29,7 +29,7 @@ export interface ReplicaServerOptions extends MaintenanceOptions {
   /** Overrides the size in bytes of each of the journal's two files. */
   readonly journalSize?: number;
   /** Opens a node's storage. Default: a local folder, without a vault. */
-  readonly openNode?: (name: string, journal: Journal) => Promise<ReplicatedNode>;
+  readonly openNode?: (name: string, journal: WriteJournal) => Promise<ReplicatedNode>;
 }
 
 export interface ReplicaServer {
@@ -41,7 +41,7 @@ export interface ReplicaServer {
 export async function serveReplica(options: ReplicaServerOptions): Promise<ReplicaServer> {
   const { folder, key, nodes, host, port, reference = new Map<string, number>() } = options;
   const reservation = await lockFolderWithSocket(folder);
-  const journal = Journal.open(folder, options.journalSize);
+  const journal = WriteJournal.open(folder, options.journalSize);
   const openLocalNode = async (name: string) => new ReplicatedNode(name, join(folder, name), journal, options);
   const { openNode = openLocalNode } = options;
   const replicatedNodes = new Map<string, ReplicatedNode>();

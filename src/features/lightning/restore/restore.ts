@@ -51,7 +51,7 @@ export interface Restored extends NewestState {
  * lease first: the old node then cannot write, and all its earlier writes are in the file. If the newest state is
  * uncertain, restores nothing and resolves to the reason.
  */
-export async function takeOverAndRestoreNewestDatabase({
+export async function restoreNewestDatabase({
   connect,
   others,
   lost,

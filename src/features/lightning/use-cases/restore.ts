@@ -8,7 +8,7 @@ import { TargetAway } from '../errors.ts';
 import { writeSettings } from '../plugin/settings.ts';
 import { readSpoolReplicaPin, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import type { RestoreSourceName } from '../restore/decide.ts';
-import { type Restored, type RestoreSource, takeOverAndRestoreNewestDatabase } from '../restore/restore.ts';
+import { type Restored, type RestoreSource, restoreNewestDatabase } from '../restore/restore.ts';
 import { readNewestEntry } from '../vault/log.ts';
 import { type LocalNode, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
 import { listChannelClosingInstructions, listStepsAfterRestore, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
@@ -47,7 +47,7 @@ export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestore
   const { folder, settings, database: to } = local;
   const spools = resolveSpoolsFolder(ctx, request.spool, settings.node);
   if (!lost.includes('replica')) assertSpoolMatchesReplicaPin(spools ?? join(dirname(to), SPOOLS_FOLDER), local);
-  const result = await takeOverAndRestoreNewestDatabase({
+  const result = await restoreNewestDatabase({
     connect: local.connect,
     others: vault === undefined ? [] : [await openVaultSource(ctx, vault, local)],
     lost,

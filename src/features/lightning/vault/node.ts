@@ -5,7 +5,7 @@ import { computeKeyFingerprint } from '../../../io/signatures.ts';
 import { WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
-import type { Journal } from '../log/journal.ts';
+import type { WriteJournal } from '../log/journal.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import type { MaintenanceOptions } from '../replica/maintenance.ts';
@@ -33,7 +33,7 @@ export class VaultNode extends ReplicatedNode {
   #shipped: Link | undefined;
   readonly #enqueueShipment = pLimit(1);
 
-  constructor(name: string, folder: string, journal: Journal, options: VaultNodeOptions) {
+  constructor(name: string, folder: string, journal: WriteJournal, options: VaultNodeOptions) {
     super(name, join(folder, name), journal, options);
     this.#options = { ...options, folder: join(folder, name), writer: { ...options.writer, node: name } };
   }

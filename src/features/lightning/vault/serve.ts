@@ -4,7 +4,7 @@ import { getErrorMessage } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { WriteRefused } from '../errors.ts';
 import { getLogPath, listNewestSnapshotAndLogs } from '../log/files.ts';
-import type { Journal } from '../log/journal.ts';
+import type { WriteJournal } from '../log/journal.ts';
 import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '../replica/server.ts';
 import { VaultNode, type VaultNodeOptions } from './node.ts';
 import { recoverLogAndClaimWriteStream } from './recover.ts';
@@ -24,7 +24,7 @@ export interface VaultServerOptions
  */
 export async function serveVaultReplica(options: VaultServerOptions): Promise<ReplicaServer> {
   const vaultNodes: VaultNode[] = [];
-  const openAndTrackNode = async (name: string, journal: Journal) => {
+  const openAndTrackNode = async (name: string, journal: WriteJournal) => {
     const node = await openOrRecoverVaultNode(name, journal, options);
     vaultNodes.push(node);
     return node;
@@ -40,7 +40,11 @@ export async function serveVaultReplica(options: VaultServerOptions): Promise<Re
   };
 }
 
-async function openOrRecoverVaultNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
+async function openOrRecoverVaultNode(
+  name: string,
+  journal: WriteJournal,
+  options: VaultServerOptions,
+): Promise<VaultNode> {
   const { folder, decrypt, writer, warn } = options;
   const nodeFolder = join(folder, name);
   const isEmpty = createFolderAndCheckEmpty(nodeFolder);

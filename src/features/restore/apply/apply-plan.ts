@@ -145,15 +145,15 @@ type FencedOptions = ApplyOptions & { readonly fencedBy: string };
 export async function verifyPlannedSet(
   plan: RestorePlan,
   options: VerifySetOptions,
-): Promise<VerifiedSet & { meaning: RestoreProtocol }> {
+): Promise<VerifiedSet & { protocol: RestoreProtocol }> {
   const set = await verifySetStructureAndLoad(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
-  const meaning = requireValidSetAndGetProtocol(set, acceptsUnproven(plan));
+  const protocol = requireValidSetAndGetProtocol(set, acceptsUnproven(plan));
   for (const { component, artifact } of plan.components) {
     const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
     if (!isDeepStrictEqual(cited, artifact)) throw new PlanOutdated(`${component} of ${plan.set} has changed`);
   }
-  return { ...set, meaning };
+  return { ...set, protocol };
 }
 
 const acceptsUnproven = ({ accepted }: RestorePlan): boolean => accepted.some(({ hazard }) => hazard === 'unproven');
@@ -185,7 +185,7 @@ async function readSealTime(vault: Vault, node: string, seq: number): Promise<st
 /** Restores and checks the databases that are missing. Does not touch the databases in use. */
 async function restoreAndCheckStagingDatabases(
   destinations: Destinations,
-  set: VerifiedSet & { meaning: RestoreProtocol },
+  set: VerifiedSet & { protocol: RestoreProtocol },
   options: FencedOptions,
 ): Promise<void> {
   const readings = new Map(options.readings);
@@ -200,7 +200,7 @@ async function restoreAndCheckStagingDatabases(
   assertReadingsMatchCaptureAndInvariants(
     destinations.plan.set,
     [...restored, ...listReadingsOfOmittedComponents(destinations.plan, set)],
-    set.meaning,
+    set.protocol,
     acceptsUnproven(destinations.plan),
   );
   for (const destination of destinations.all) {
@@ -227,7 +227,7 @@ const listReadingsOfOmittedComponents = (
 /** Restores a database into its staging database, unless an earlier attempt has, and reads its ledger position. */
 async function restoreAndReadPosition(
   destination: Destination,
-  { proof, meaning }: VerifiedSet & { meaning: RestoreProtocol },
+  { proof, protocol }: VerifiedSet & { protocol: RestoreProtocol },
   options: FencedOptions & Pick<StagingOptions, 'jobLimit'>,
 ): Promise<Reading> {
   const { component, role, artifact } = destination.component;
@@ -243,8 +243,8 @@ async function restoreAndReadPosition(
     });
   } else options.onStep?.({ kind: state.next === 'switch' ? 'found-checked' : 'found-in-place', component });
   const where = state.next === 'nothing' ? state.names.database : state.names.beside;
-  const facts = await queryDatabaseFacts(destination.source, where, meaning.positions.queries, options);
-  const reading = parseReadingOrThrow(component, role, facts, meaning);
+  const facts = await queryDatabaseFacts(destination.source, where, protocol.positions.queries, options);
+  const reading = parseReadingOrThrow(component, role, facts, protocol);
   if (state.next === 'nothing' && !isDeepStrictEqual(reading, receipt?.reading))
     throw new PlanOutdated(`an earlier attempt put ${component} in place, and it was changed since`);
   return reading;

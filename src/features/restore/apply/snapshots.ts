@@ -265,7 +265,7 @@ const describeSnapshotOrLogSource = ({ snapshot, log }: RdsTarget): string =>
 async function checkRestoredPositions(
   plan: RestorePlan,
   copies: readonly RestoredCopy[],
-  { meaning, proof }: Awaited<ReturnType<typeof verifyPlannedSet>>,
+  { protocol, proof }: Awaited<ReturnType<typeof verifyPlannedSet>>,
   { queryPositions }: SnapshotRestoreOptions,
 ): Promise<Pick<SnapshotsRestored, 'positionsUnknown' | 'readings'>> {
   const restored: RestoredReading[] = [];
@@ -276,13 +276,13 @@ async function checkRestoredPositions(
     const isPoint = target.kind === 'rds' && target.log !== undefined;
     const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
     const copy = copies.find((each) => each.component === component);
-    const facts = copy && (await queryPositions(component, copy.endpoint, meaning.positions.queries));
+    const facts = copy && (await queryPositions(component, copy.endpoint, protocol.positions.queries));
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
-    const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, meaning);
+    const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, protocol);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
     restored.push({ component, role, attested, reading });
   }
   // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.
-  assertReadingsMatchCaptureAndInvariants(plan.set, restored, meaning, positionsUnknown.length > 0);
+  assertReadingsMatchCaptureAndInvariants(plan.set, restored, protocol, positionsUnknown.length > 0);
   return { positionsUnknown, readings };
 }

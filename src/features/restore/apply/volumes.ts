@@ -40,7 +40,7 @@ export async function compareVolumeDatabasesWithSet(
   options: ApplyOptions,
 ): Promise<VolumeDatabase[]> {
   const set = await verifyPlannedSet(plan, options);
-  const { meaning, proof } = set;
+  const { protocol, proof } = set;
   await assertNoNewerSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
   const found: VolumeDatabase[] = [];
@@ -53,8 +53,8 @@ export async function compareVolumeDatabasesWithSet(
     const reading = parseReadingOrThrow(
       component,
       role,
-      await queryDatabaseFacts(source, database, meaning.positions.queries, options),
-      meaning,
+      await queryDatabaseFacts(source, database, protocol.positions.queries, options),
+      protocol,
     );
     const attested = getAttestedPositions(proof.receipts.get(component)?.end?.value);
     const differs = describePositionMismatch(reading, attested);

@@ -17,7 +17,7 @@ import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { Context } from '../../shared/context.ts';
 import { compareNetworkPositions } from './check/network.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from './parts.ts';
-import { PositionUnread, readSetsAndPositionsOfAffectedParts } from './survey-parts.ts';
+import { PositionUnread, surveyAffectedParts } from './survey-parts.ts';
 
 /** What the plan restores does not fit with nodes that stay as they are. */
 export const NetworkWouldFork = defineError(
@@ -51,7 +51,7 @@ export async function findConflictsWithUnrestoredDatabases(
   const affected = listAffectedPartsReadersFirst(configured, invariants, moved);
   if (affected.every((id) => moved.has(id))) return [];
   const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
-  const { parts, unread } = await readSetsAndPositionsOfAffectedParts(ctx, configured, moved, options);
+  const { parts, unread } = await surveyAffectedParts(ctx, configured, moved, options);
   for (const [id, why] of unread) {
     ctx.report({
       type: 'warning',

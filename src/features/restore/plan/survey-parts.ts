@@ -44,7 +44,7 @@ export interface PartSurvey extends AssessedParts {
 }
 
 /** Reads the sets of all parts that the loss affects, and the current positions of those that survive. */
-export async function readSetsAndPositionsOfAffectedParts(
+export async function surveyAffectedParts(
   ctx: Context,
   configured: readonly ConfiguredPart[],
   lost: ReadonlySet<string>,
@@ -137,7 +137,7 @@ async function readPositionAndEarlierRestores(
   try {
     const marks = await listCompletedRestores(source, { environment });
     const restored = marks.flatMap(({ set, artifact, at }) => {
-      const artifacts = sets.find(({ candidate }) => candidate.id === set)?.ends.get(part.component)?.artifacts;
+      const artifacts = sets.find(({ candidate }) => candidate.id === set)?.endReceipts.get(part.component)?.artifacts;
       return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
     });
     if (isLost) return { states: [], restored };

@@ -21,7 +21,7 @@ interface Unpacking {
  * restore into a running node. Records the evidence in the vault. Rejects with `OldNodeActive` or `FenceMissing`. Does
  * nothing for a ledger without a fence.
  */
-export async function assertOldNodeFencedAndRecordTakeover(ctx: VaultContext, unpacking: Unpacking): Promise<void> {
+export async function takeOverFromOldNode(ctx: VaultContext, unpacking: Unpacking): Promise<void> {
   const { set, component, to, statement } = unpacking;
   const { node, seq, protocol } = set.manifest.value;
   if (getSetLedger(protocol).fence === undefined) return;

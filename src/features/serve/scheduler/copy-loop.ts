@@ -1,4 +1,4 @@
-import { copyToSecondVaultAndUpdateAlarms, type ServedSlot } from '../slot-work.ts';
+import { type ServedSlot, updateSecondVault } from '../slot-work.ts';
 import { type RunQueue, waitAtMost } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds, createRepeatableEvent } from './waiting.ts';
@@ -26,7 +26,7 @@ export function createCopyLoop(
       if (waiting.size > 0) {
         await queue.waitUntilIdle();
         const served = [...waiting.values()];
-        const errors = await copyToSecondVaultAndUpdateAlarms(served, ports, signal);
+        const errors = await updateSecondVault(served, ports, signal);
         failures = errors.length === 0 ? 0 : failures + 1;
         for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
         if (ports.steps.copy !== undefined) onCopied(errors.length === 0 ? served : []);

@@ -2,11 +2,11 @@ import type { Assessment } from '../../../core/findings.ts';
 import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
 import type { ServedNode } from '../node-schedule.ts';
 import {
-  copyToSecondVaultAndUpdateAlarms,
   getSlotRun,
   isSealedWithMoreToExport,
   type ServedSlot,
   type SlotResult,
+  updateSecondVault,
 } from '../slot-work.ts';
 import { waitAtMost } from '../turns.ts';
 import { createQueueForNodes, runNewestDueSlot } from './node-loop.ts';
@@ -35,10 +35,7 @@ export async function runSchedulerOnce(
   );
   const copyAndDeliver = async () => {
     const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);
-    const [errors] = await Promise.all([
-      copyToSecondVaultAndUpdateAlarms(sealed, ports, signal),
-      ports.deliver?.(signal),
-    ]);
+    const [errors] = await Promise.all([updateSecondVault(sealed, ports, signal), ports.deliver?.(signal)]);
     return errors;
   };
   const ended = Promise.allSettled(runs);

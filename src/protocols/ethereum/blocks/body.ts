@@ -36,13 +36,13 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
     const ommersHash =
       getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
     assertHeaderFieldEqualsHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
-    const known = checkWithdrawalsAndCountCheckedItems(bytes, layout, assertListRootAndCountItems);
+    const known = checkWithdrawals(bytes, layout, assertListRootAndCountItems);
     return { transactions, unchecked: layout.itemCount - known };
   };
 }
 
 /** From Shanghai on, the header has a hash of the withdrawals. Returns the number of checked items. */
-function checkWithdrawalsAndCountCheckedItems(
+function checkWithdrawals(
   bytes: Uint8Array,
   { items, itemCount, fieldCount }: BlockLayout,
   assertListRootAndCountItems: (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => number,

@@ -35,7 +35,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
   }
 
   /** Appends the start of `bytes` to the buffered block, and emits it if complete. Returns the bytes consumed. */
-  function fillPendingBlockAndEmitIfComplete(bytes: Uint8Array): number {
+  function continuePendingBlock(bytes: Uint8Array): number {
     let taken = 0;
     while (taken < bytes.length) {
       const length = readBlockLength(pending, 0, pendingLength, offset, maxBytes);
@@ -54,7 +54,7 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
 
   return {
     push(bytes) {
-      let at = pendingLength > 0 ? fillPendingBlockAndEmitIfComplete(bytes) : 0;
+      let at = pendingLength > 0 ? continuePendingBlock(bytes) : 0;
       if (pendingLength > 0) return;
       while (at < bytes.length) {
         const length = readBlockLength(bytes, at, bytes.length, offset, maxBytes);

@@ -147,7 +147,7 @@ function createEraRecordVerifier(keccak: Keccak) {
   }
 
   /** The archive's first total difficulty cannot be derived, so it is trusted here. The accumulator covers it. */
-  function verifyAndAccumulateTotalDifficulty(record: StoreRecord): void {
+  function verifyTotalDifficulty(record: StoreRecord): void {
     const { number, hash, difficulty } = assignRecordToNextHeader(record, positions.totals, 'a total difficulty');
     const declared = BigInt(`0x0${Buffer.from(record.data).reverse().toString('hex')}`);
     const known = number === 0 ? difficulty : total === undefined ? undefined : total + difficulty;
@@ -198,7 +198,7 @@ function createEraRecordVerifier(keccak: Keccak) {
     if (record.type === TYPE.header) decodeAndStoreHeader(record);
     else if (record.type === TYPE.body) return assembleBlockFromBodyRecord(record);
     else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) verifyReceiptsRoot(record);
-    else if (record.type === TYPE.difficulty) verifyAndAccumulateTotalDifficulty(record);
+    else if (record.type === TYPE.difficulty) verifyTotalDifficulty(record);
     else if (record.type === TYPE.accumulator) verifyAccumulatorRecord(record);
     else if (record.type === TYPE.index || record.type === TYPE.partsIndex) verifyIndexAndSetArchiveId(record);
     return undefined;

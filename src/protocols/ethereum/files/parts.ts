@@ -45,8 +45,7 @@ export async function* readBlockStreamsAndChecksumLists(
 ): AsyncGenerator<Part | Checksums> {
   const { compression, content } = await openDecompressedStream(stored);
   try {
-    if (isTar(await content.peekAtMost(HEAD_BYTES)))
-      yield* readTarBlockStreamsAndChecksumLists(content, name, compression, keccak);
+    if (isTar(await content.peekAtMost(HEAD_BYTES))) yield* readTarEntries(content, name, compression, keccak);
     else {
       const found = await readBlocksOrChecksums(content, name, keccak);
       yield 'sums' in found ? found : { name, compression, ...found };
@@ -59,7 +58,7 @@ export async function* readBlockStreamsAndChecksumLists(
   }
 }
 
-async function* readTarBlockStreamsAndChecksumLists(
+async function* readTarEntries(
   archive: ByteReader,
   name: string,
   archiveCompression: Compression,

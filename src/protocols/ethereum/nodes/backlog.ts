@@ -39,7 +39,7 @@ export async function findAgreedEndAndBacklog(
   const end = evidence.end.number;
   const ahead = leader !== undefined && leader.head > head ? leader : undefined;
   const causes = [
-    ...(end < target ? await queryAndDescribeDisagreeingValidators(source, end + 1, signal) : []),
+    ...(end < target ? await findDisagreeingValidators(source, end + 1, signal) : []),
     ...(ahead === undefined ? [] : [describeLaggingMonitor({ node: monitor, head }, ahead)]),
   ];
   const finalityStalls = end === lowest && head > end && (await monitor.fetchFinalized(signal)) !== undefined;
@@ -52,11 +52,7 @@ const describeLaggingMonitor = (monitor: NodeHead, ahead: NodeHead): string =>
   `${monitor.node.name} stays at block ${monitor.head}, while ${ahead.node.name} is at block ${ahead.head}`;
 
 /** The validators that do not confirm the monitor's block `number`. */
-async function queryAndDescribeDisagreeingValidators(
-  source: ChainSource,
-  number: number,
-  signal: AbortSignal,
-): Promise<string[]> {
+async function findDisagreeingValidators(source: ChainSource, number: number, signal: AbortSignal): Promise<string[]> {
   const [hash] = await source.monitor.fetchHashes([number], signal);
   const answers = hash === undefined ? [] : await source.queryValidators({ number, hash }, signal);
   return answers.flatMap((answer) => {

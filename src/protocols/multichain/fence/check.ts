@@ -47,7 +47,7 @@ export const standbyCheck: NodeCheck<MultiChainNode> = {
       await checkExactlyOnePaused(pair, isPaused),
       isFrozen ? reportStandbyIncomingPaused(node) : await checkStandbyCaughtUp(pair, ports.signal),
       ...risks.filter((risk) => risk !== undefined).map(toWarning),
-      ...(await findMissingStandbyAddressesAndSubscriptions(pair)),
+      ...(await findStandbyGaps(pair)),
     ];
   },
 };
@@ -114,7 +114,7 @@ async function checkStandbyCaughtUp({ node, from, to }: StandbyPair, signal: Abo
   return { level: 'fail', text, remedy: `Do not let it take over. ${describeForkOrLagRemedy(comparison)}` };
 }
 
-async function findMissingStandbyAddressesAndSubscriptions({ node, from, to }: StandbyPair): Promise<CheckFinding[]> {
+async function findStandbyGaps({ node, from, to }: StandbyPair): Promise<CheckFinding[]> {
   const { missing } = await findMissingAddresses(from, to);
   const { known, unknown } = await findMissingSubscriptions(to, await listSubscribedStreamsAndAssets(from));
   const subscriptions = [...known, ...unknown];

@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { FenceEvidence, OldNode } from '../../../core/restore/takeover.ts';
 import { HostUnreachable, RequestTimedOut } from '../../../io/http-errors.ts';
 import { RpcRefused } from '../../../io/json-rpc-errors.ts';
-import type { Fence } from '../../fence.ts';
+import type { NodeFence } from '../../fence.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { WrongChainName } from '../errors.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
@@ -32,7 +32,7 @@ const RPC_TIMEOUT_MS = 10_000;
  * The old node counts as fenced if it is unreachable and no peer is connected to it, or if it is paused and none of its
  * addresses may send. Peers drop their connection to a dead node after a minute.
  */
-export const multichainFence: Fence<MultiChainNode> = {
+export const multichainFence: NodeFence<MultiChainNode> = {
   listKeyHolders: readNodeAndStandbyPauseStates,
   inspect: async (node, old, ports) => {
     const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);

@@ -61,11 +61,11 @@ export const syncStandby: LedgerCommand<MultiChainNode> = {
       throw new OtherChain(standby.name, parameters['chain-name']);
     }
     if (isFrozen) throw new StandbyFrozen(standby.name, node.blockchain);
-    return await copyWalletAndSubscriptionsToStandby({ node, from, to }, parameters, ports);
+    return await copyToStandby({ node, from, to }, parameters, ports);
   },
 };
 
-async function copyWalletAndSubscriptionsToStandby(
+async function copyToStandby(
   pair: StandbyPair,
   format: AddressFormat,
   ports: LedgerCommandPorts,

@@ -49,7 +49,7 @@ export async function preflightRestore(node: MultiChainNode, set: KeysDocument, 
   const chainWarnings = [
     ...(await assertNodeHasSetBlockUnlessLost(node, rpc, set, ports)),
     ...(await assertNoPeerAheadAndListWarnings(node, rpc, ports)),
-    ...(await assertLevelWithConfiguredNodesAndListUnreachable(node, rpc, ports)),
+    ...(await compareWithOtherNodes(node, rpc, ports)),
   ];
   const miners = [...selectMiners(set.permissions), ...(await listAddressesWithMinePermission(rpc))];
   const canMine = parameters['anyone-can-mine'] === true || miners.some((address) => held.has(address));
@@ -119,11 +119,7 @@ const RPC_TIMEOUT_MS = 10_000;
 /**
  * Compares the chain with the other nodes in the config, which may have survived without connecting to the new node.
  */
-async function assertLevelWithConfiguredNodesAndListUnreachable(
-  node: MultiChainNode,
-  rpc: WalletRpc,
-  ports: NodePorts,
-): Promise<string[]> {
+async function compareWithOtherNodes(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<string[]> {
   const old = node.replaces && copyNodeConfigWithEndpoint(node, 'the old node', node.replaces);
   const others = [
     ...(old === undefined ? [] : [old]),

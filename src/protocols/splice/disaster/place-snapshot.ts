@@ -54,7 +54,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
       '',
       `  state of       ${formatStateTimeWithMismatchWarning(record)}`,
       `  taken          ${takenAt} by ${record.by}`,
-      `  Splice then    ${describeVersionAndCompatibilityLimit(record)}`,
+      `  Splice then    ${describeCompatibility(record)}`,
       `  health then    ${health.status}: ${health.seen}`,
       `  migration id   ${migrationId}`,
       '',
@@ -67,7 +67,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
 };
 
 /** The version limits come from Splice's release notes for 0.5.8 and 0.6.2. */
-function describeVersionAndCompatibilityLimit({ version = 'unknown' }: SnapshotRecord): string {
+function describeCompatibility({ version = 'unknown' }: SnapshotRecord): string {
   const isOld = version.startsWith('0.4.');
   return `${version}. Splice ${isOld ? '0.5.8' : '0.6.2'} and later cannot start from this state`;
 }

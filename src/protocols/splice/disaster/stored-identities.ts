@@ -21,7 +21,7 @@ export type Fail = (why: string, remedy?: string) => never;
  * validator app exports from a running participant, except that it has no app version.
  */
 export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fail: Fail): Promise<IdentitiesDump> {
-  const databases = await groupIdentityRowsByDatabaseAndTable(rows);
+  const databases = await groupIdentityRows(rows);
   const nodes = [...databases].filter(
     ([, stored]) => stored[NODE]?.length === 1 && listActiveOwnerToKeyMappings(stored).length === 1,
   );
@@ -40,7 +40,7 @@ export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fa
 
 type RowsByTable = Partial<Record<string, FactRow[]>>;
 
-async function groupIdentityRowsByDatabaseAndTable(rows: AsyncIterable<DumpedRow>): Promise<Map<string, RowsByTable>> {
+async function groupIdentityRows(rows: AsyncIterable<DumpedRow>): Promise<Map<string, RowsByTable>> {
   const databases = new Map<string, RowsByTable>();
   for await (const { database, table, row } of rows) {
     const stored = databases.get(database) ?? {};

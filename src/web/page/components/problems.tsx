@@ -1,4 +1,4 @@
-import type { Finding } from '../../../core/findings.ts';
+import type { HealthFinding } from '../../../core/findings.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { state, useView } from '../store.ts';
 import { Command, Panel } from './layout.tsx';
@@ -6,7 +6,7 @@ import { Sentence, Status } from './text.tsx';
 
 const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
 
-export function Problems({ findings, command }: { findings: readonly Finding[]; command: string | undefined }) {
+export function Problems({ findings, command }: { findings: readonly HealthFinding[]; command: string | undefined }) {
   if (findings.length === 0) return null;
   return (
     <Panel title="Problems" command={command}>
@@ -22,7 +22,7 @@ export function Problems({ findings, command }: { findings: readonly Finding[]; 
 /** A remedy may quote unsigned text from the vault. What would run anything else is not offered for copying. */
 const isSingleCommand = (command: string): boolean => /^(?:[\w ./:=@,+~-]|'[ -&(-~]*')+$/.test(command);
 
-function Problem({ finding: { severity, subject, message, remedy = '', alarm, runbook } }: { finding: Finding }) {
+function Problem({ finding: { severity, subject, message, remedy = '', alarm, runbook } }: { finding: HealthFinding }) {
   const node = state.value.value?.nodes.find(({ name }) => name === subject);
   const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
   const commands = new Set(Array.from(remedy.matchAll(/`(ledgerhold [^`]+)`/g), ([, command = '']) => command));

@@ -8,7 +8,7 @@ import { Run } from '../../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
 import { chooseVerifiedStates } from '../../../../src/features/restore/plan/network/verified-states.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../../../src/features/restore/plan/parts.ts';
-import { readSetsAndPositionsOfAffectedParts } from '../../../../src/features/restore/plan/survey-parts.ts';
+import { surveyAffectedParts } from '../../../../src/features/restore/plan/survey-parts.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
@@ -76,7 +76,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
     const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
     const prove = { vault, publicKeys, lookupProtocol: getProtocol };
     const lost = new Set(configured.map(({ id }) => id));
-    const found = await readSetsAndPositionsOfAffectedParts(ctx, configured, lost, {
+    const found = await surveyAffectedParts(ctx, configured, lost, {
       ...prove,
       accept: [],
       now: ctx.clock.now(),

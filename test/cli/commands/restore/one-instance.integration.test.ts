@@ -18,7 +18,7 @@ import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault
 import { listUncopiedSnapshots } from '../../../../src/vault/copies/missing-copies.ts';
 import { findSnapshotsRestorableInLocation } from '../../../../src/vault/copies/usable-copy.ts';
 import { readManifest } from '../../../../src/vault/manifests.ts';
-import { verifySetReceiptsOrderAndPositions } from '../../../../src/vault/sets/verify-set.ts';
+import { verifyBackupContents } from '../../../../src/vault/sets/verify-set.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';
@@ -167,11 +167,7 @@ describe('a validator with both databases on one server in RDS', () => {
       const receipt = StartReceipt.parse(JSON.parse(Buffer.from(bytes).toString()));
       return toCanonicalBytes({ ...receipt, source: { kind: 'rds', at: 'rds:instance:other' } });
     };
-    const { findings } = await verifySetReceiptsOrderAndPositions(
-      { ...vault, get },
-      await readFirstSet(network),
-      getProtocol,
-    );
+    const { findings } = await verifyBackupContents({ ...vault, get }, await readFirstSet(network), getProtocol);
     expect(findings).toContainEqual(
       expect.objectContaining({ code: 'ORDER_VIOLATED', text: expect.stringContaining('is not that of its source') }),
     );

@@ -6,7 +6,7 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { fetchDefaultAndFormatFileLockModes } from '../../../../src/aws/account-before-deploy.ts';
+import { fetchLockModes } from '../../../../src/aws/account-before-deploy.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { createRetainedObjectLockCheck } from '../../../../src/features/doctor/deploy/lock.ts';
@@ -44,7 +44,7 @@ aws:
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]
 `;
     const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
-    const check = createRetainedObjectLockCheck(async () => (place) => fetchDefaultAndFormatFileLockModes(place, s3));
+    const check = createRetainedObjectLockCheck(async () => (place) => fetchLockModes(place, s3));
     const findings = await check.run({ config, nodes: [] } as unknown as DeployContext);
     return findings.map((finding) => `${finding.level} ${finding.text}`);
   }

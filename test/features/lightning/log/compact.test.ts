@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { compactLogsIntoSnapshot } from '../../../../src/features/lightning/log/compact.ts';
 import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
-import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { add, LogFixture } from './fixture.ts';
@@ -36,9 +36,12 @@ test.each([0, 1, 2])('foreign keys stay on if the disk fails after %i syncs of a
     withStatement('INSERT INTO htlcs (channel) VALUES (1)', addsChannel(3)),
   ]);
   await here.with(async (log) => {
-    const store = Reflect.get(Journal.prototype, 'store');
+    const store = Reflect.get(WriteJournal.prototype, 'store');
     let left = syncs;
-    const failing = jest.spyOn(Journal.prototype, 'store').mockImplementation(function (this: Journal, ...given) {
+    const failing = jest.spyOn(WriteJournal.prototype, 'store').mockImplementation(function (
+      this: WriteJournal,
+      ...given
+    ) {
       left -= 1;
       return left < 0 ? Promise.reject(new Error('the disk fails')) : store.apply(this, given);
     });

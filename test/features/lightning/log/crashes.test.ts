@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { decodeConsecutiveBatches } from '../../../../src/features/lightning/log/batch.ts';
 import { dropReplacedWrites } from '../../../../src/features/lightning/log/current.ts';
 import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
-import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
 import { decodeStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
@@ -57,14 +57,14 @@ test('whatever crashes, a restore replays each acknowledged write exactly once',
 
 async function run(steps: readonly string[], part: number): Promise<void> {
   let here = new LogFixture();
-  let journal = Journal.open(here.root, JOURNAL);
+  let journal = WriteJournal.open(here.root, JOURNAL);
   let log = WriteLog.open(here.folder, journal);
   const end = async () => {
     await log.close();
     journal.close();
   };
   const reopen = () => {
-    journal = Journal.open(here.root, JOURNAL);
+    journal = WriteJournal.open(here.root, JOURNAL);
     log = WriteLog.open(here.folder, journal);
   };
   const expected: Write[] = [];

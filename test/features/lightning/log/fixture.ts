@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getLogPath } from '../../../../src/features/lightning/log/files.ts';
-import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
@@ -23,7 +23,7 @@ export class LogFixture implements Disposable {
 
   /** Opens the log, does this, and closes it. */
   async with<Result>(act: (log: WriteLog) => Result | Promise<Result>): Promise<Result> {
-    const journal = Journal.open(this.root, JOURNAL);
+    const journal = WriteJournal.open(this.root, JOURNAL);
     try {
       const log = WriteLog.open(this.folder, journal);
       try {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
 import { ReplicaFixture } from './fixture.ts';
@@ -97,7 +97,7 @@ describe('a replica', () => {
 
   test('gives no lease to an older restore, which does not know that the node may have a spool', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
-    const journal = Journal.open(folder, 4096);
+    const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {
       compactAt: 1e9,
       verifyEvery: 1e9,

@@ -10,10 +10,7 @@ import {
   type RestoreSourceName,
   type SourceReport,
 } from '../../../../src/features/lightning/restore/decide.ts';
-import {
-  type RestoreOptions,
-  takeOverAndRestoreNewestDatabase,
-} from '../../../../src/features/lightning/restore/restore.ts';
+import { type RestoreOptions, restoreNewestDatabase } from '../../../../src/features/lightning/restore/restore.ts';
 
 describe('the state that may be restored', () => {
   const anywhere = fc.oneof(
@@ -81,7 +78,7 @@ describe('an interrupted restore', () => {
     const usual = { newest: async () => 7, status: async () => status, takeOver: async () => 2, close: async () => {} };
     const connect = async () => ({ ...usual, ...replica });
     const to = join(folder, 'lightningd.sqlite3');
-    return takeOverAndRestoreNewestDatabase({
+    return restoreNewestDatabase({
       connect,
       others: [],
       lost: [],

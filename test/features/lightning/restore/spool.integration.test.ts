@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { getSpoolFolder, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import type { RestoreSourceName } from '../../../../src/features/lightning/restore/decide.ts';
-import { takeOverAndRestoreNewestDatabase } from '../../../../src/features/lightning/restore/restore.ts';
+import { restoreNewestDatabase } from '../../../../src/features/lightning/restore/restore.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReplicaFixture } from '../replica/fixture.ts';
 
@@ -40,7 +40,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
   const restore = (...lost: RestoreSourceName[]) => {
     mkdirSync(dirname(to()), { recursive: true });
     const connect = (lease = 0) => replica.connect({ lease });
-    return takeOverAndRestoreNewestDatabase({ connect, others: [], lost, to: to(), saveLease: async () => {} });
+    return restoreNewestDatabase({ connect, others: [], lost, to: to(), saveLease: async () => {} });
   };
   const channels = () => {
     const database = new DatabaseSync(to(), { readOnly: true });

@@ -70,7 +70,7 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
   await recordRdsRestore(job, snapshots.copies, databases);
   const isRecorded = await recordAddressesReplacedByRestore(job.guard, plan, job.prepared);
   const dumpStatus = getRestoreStatus(databases);
-  const region = hasSnapshotFromOtherAccountOrRegion(plan) ? 'other-region' : 'same-region';
+  const region = hasCopiedSnapshot(plan) ? 'other-region' : 'same-region';
   return {
     kind: 'rds-restored',
     // An instance whose positions could not be read is never reported as a success.
@@ -121,7 +121,7 @@ function recordRdsRestore(
 }
 
 /** Whether a snapshot is in another account or Region than its source was. */
-function hasSnapshotFromOtherAccountOrRegion({ components }: RestorePlan): boolean {
+function hasCopiedSnapshot({ components }: RestorePlan): boolean {
   const getRegionAndAccount = (arn: string): string => arn.split(':').slice(3, 5).join(':');
   return components.some(
     ({ target }) =>

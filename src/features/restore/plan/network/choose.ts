@@ -12,7 +12,7 @@ import {
 } from '../parts.ts';
 import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
-import { type PartSurvey, readSetsAndPositionsOfAffectedParts } from '../survey-parts.ts';
+import { type PartSurvey, surveyAffectedParts } from '../survey-parts.ts';
 import type { SurveyOptions } from './stored-sets.ts';
 import { chooseVerifiedStates } from './verified-states.ts';
 
@@ -49,7 +49,7 @@ export async function chooseConsistentRestoreStates(
   const logs = request.at === undefined ? undefined : await resolveRestorePoints(ctx, request, goingBack, invariants);
   // A server is rolled back as a whole, so nothing on it can stay as it is.
   const replaced = new Set([...lost, ...[...moving].filter((id) => servers.has(id))]);
-  const found = await readSetsAndPositionsOfAffectedParts(ctx, configured, replaced, options);
+  const found = await surveyAffectedParts(ctx, configured, replaced, options);
   const repairs = Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs));
   const { fits, decisions } = await chooseVerifiedStates(ctx, found, {
     verify: options,

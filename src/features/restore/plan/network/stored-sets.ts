@@ -67,34 +67,34 @@ async function listSetsToCompare(node: string, { vault, publicKeys }: SurveyOpti
 export interface StoredSet {
   readonly report: SetReport;
   readonly candidate: Candidate;
-  readonly ends: ReadonlyMap<string, EndReceipt>;
+  readonly endReceipts: ReadonlyMap<string, EndReceipt>;
 }
 
 async function readStoredSet(
   options: SurveyOptions,
-  { report, candidate }: Omit<StoredSet, 'ends'>,
+  { report, candidate }: Omit<StoredSet, 'endReceipts'>,
   rdsLocation: RdsLocation | undefined,
 ): Promise<StoredSet> {
   const { vault } = options;
   const [node = ''] = report.set.split('/');
-  const ends = new Map<string, EndReceipt>();
+  const endReceipts = new Map<string, EndReceipt>();
   // A damaged set is not chosen, so its receipts do not count.
-  if (candidate.damage !== undefined) return { report, candidate, ends };
+  if (candidate.damage !== undefined) return { report, candidate, endReceipts };
   const manifest = await readManifest(vault, node, candidate.seq);
   for (const { component, end } of manifest?.value.components ?? []) {
     const receipt = await readDocument(vault, end.key, EndReceipt);
-    if (receipt?.sha256 === end.sha256) ends.set(component, receipt.value);
+    if (receipt?.sha256 === end.sha256) endReceipts.set(component, receipt.value);
   }
   const uncopied =
     manifest === undefined || rdsLocation === undefined || candidate.expired || candidate.missing.length > 0
       ? []
       : (await findSnapshotsRestorableInLocation(vault, manifest, rdsLocation)).uncopied;
   const gone = manifest === undefined || candidate.expired ? {} : await listMissingSnapshots(manifest.value, options);
-  const starts = [...ends.values()].map(getStateTime).toSorted((a, b) => Date.parse(a) - Date.parse(b));
+  const starts = [...endReceipts.values()].map(getStateTime).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   return {
     report,
     candidate: { ...candidate, uncopied, ...gone, ...(starts[0] !== undefined && { takenAt: starts[0] }) },
-    ends,
+    endReceipts,
   };
 }
 
@@ -169,9 +169,9 @@ export function addCandidateStatesFromSets(
   return { parts, accepted, acceptable, ageless };
 }
 
-function toCandidateState({ candidate, ends }: StoredSet, { component, role }: PartWithoutSetStates): State {
+function toCandidateState({ candidate, endReceipts }: StoredSet, { component, role }: PartWithoutSetStates): State {
   const choice = { kind: 'set', set: candidate.id } as const;
-  const end = ends.get(component);
+  const end = endReceipts.get(component);
   if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };
   const { reading, inSnapshot } = toRecordedPosition({ component, role }, end);
   return {

@@ -8,7 +8,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import {
   findMissingResources,
   formatMissingCreatableResources,
-  formatMissingPackagesAndSynchronizers,
+  formatMissingResources,
 } from '../../../../protocols/canton-users/compare.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
@@ -104,7 +104,7 @@ async function describeAddedUsers(
     const then = await readCapturedUsers(vault, before, decrypt);
     const now = await readCapturedUsers(vault, newest, decrypt);
     const missing = findMissingResources(then, now);
-    const lines = [...formatMissingCreatableResources(missing), ...formatMissingPackagesAndSynchronizers(missing)];
+    const lines = [...formatMissingCreatableResources(missing), ...formatMissingResources(missing)];
     const between = `between ${then.at} and the last capture, ${now.at}`;
     if (lines.length === 0) return [`No users, rights, parties or packages were added ${between}.`];
     const more = lines.length - MAX_LISTED;
