@@ -111,7 +111,7 @@ function acquireThreadHasher(): Hasher | undefined {
 }
 
 function startThreadHasher(): Hasher {
-  const worker = startThread(THREAD_SOURCE, { env: {} });
+  const worker = startThread({ source: THREAD_SOURCE }, { env: {} });
   threadCount += 1;
   let failure: Error | undefined;
   let answer = Promise.withResolvers<unknown>();

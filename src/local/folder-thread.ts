@@ -76,7 +76,9 @@ function createReader(tree: FolderTree): ReadInfos {
     if (worker === undefined && (keyCount < KEYS_BEFORE_THREAD || treesWithThread.size >= MAX_THREADS)) return [];
     treesWithThread.add(tree);
     try {
-      worker ??= startThread(THREAD_SOURCE, { workerData: tree.root }).on('message', receive).once('error', stop);
+      worker ??= startThread({ source: THREAD_SOURCE }, { workerData: tree.root })
+        .on('message', receive)
+        .once('error', stop);
     } catch {
       // The process may have reached its limit of threads.
       stop();
