@@ -16,10 +16,7 @@ const CONSOLE = fileURLToPath(new URL('console.canton', import.meta.url));
 /** A transaction times out while a cold JVM warms up, or until a topology change has reached the other node. */
 const ATTEMPTS = 5;
 
-/**
- * `bank` has a process of its own. The other nodes share one. Everything listens on 127.0.0.1. Written from the source
- * of Canton 3.5, and not yet run against it.
- */
+/** For Canton 3.5. `bank` has a process of its own, and the other nodes share one. Everything listens on 127.0.0.1. */
 export async function openRealDriver(program: string, server: ThrowawayPostgres, folder: string): Promise<Driver> {
   const [sequencerPort, healthPort, ...ports] = await reserveFreePorts(8);
   const settings: Readonly<Record<Name, readonly [kind: string, ...lines: string[]]>> = {

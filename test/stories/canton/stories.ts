@@ -7,6 +7,7 @@ import type { TerminationSignal } from '../../../src/features/shared/interrupted
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type CliOptions, runCli } from '../../support/cli/cli.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 import { DAR, DATABASES, type Driver, type OpenDriver } from './driver.ts';
 
@@ -109,6 +110,10 @@ export function defineStories(openDriver: OpenDriver): void {
     return canton.listAnnouncedKeys();
   }
 
+  /** Canton's console returns before the synchronizer has a key change. */
+  const waitUntilRevoked = (key: string) =>
+    pollUntilDefined(async () => !(await listAnnouncedKeys()).includes(key) || undefined, `the revocation of ${key}`);
+
   beforeAll(async () => {
     server = await startThrowawayPostgres();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-canton-'));
@@ -162,6 +167,7 @@ export function defineStories(openDriver: OpenDriver): void {
       /SAFE_TO_REVOKE: (\S+).*add_key.*remove_key.*`(ledgerhold backup .*?)`/s.exec(steps) ?? [];
     await canton.addKey(key);
     await canton.removeKey(old);
+    await waitUntilRevoked(old);
     await runOk(backUp);
 
     // The operator overlooks the revocation.
@@ -174,6 +180,7 @@ export function defineStories(openDriver: OpenDriver): void {
     await canton.removeKey(old);
     await runOk('ledgerhold rotation status --node bank');
     await canton.removeKey(current);
+    await waitUntilRevoked(current);
     expect(await listAnnouncedKeys()).toEqual([key]);
   });
 
