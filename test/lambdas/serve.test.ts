@@ -34,8 +34,8 @@ const lines = () =>
       return rest;
     });
 
-describe('a served step', () => {
-  test('makes its ports of the environment once, and works for every call', async () => {
+describe('a step’s Lambda handler', () => {
+  test('builds its dependencies from the environment once, and reuses them', async () => {
     let made = 0;
     const handler = serve(
       double,
@@ -47,7 +47,7 @@ describe('a served step', () => {
     expect(made).toBe(1);
   });
 
-  test('hands over no more of the environment than the contract names, and an empty value is a value', () => {
+  test('passes only the declared environment variables, and accepts empty values', () => {
     const given: unknown[] = [];
     serve(
       double,
@@ -64,7 +64,7 @@ describe('a served step', () => {
     );
   });
 
-  test('refuses an input or output that is not in the contract, and does not repeat it', async () => {
+  test('refuses input or output that does not match the schema, without echoing it', async () => {
     const handler = serve(double, async () => ({ n: 'secret' }) as never, Object, { FACTOR: '', PREFIX: '' });
     for (const event of [{ n: 'secret' }, { n: 1, secret: 2 }, undefined, { n: 1 }]) {
       await expect(handler(event)).rejects.toMatchObject({
@@ -108,7 +108,7 @@ const event = { ticket, handle: 'sentinel-in' };
 const context = { awsRequestId: 'request-1' };
 
 describe('the log of a step', () => {
-  test('says what each call is about and what came of it, and no more of its input and output', async () => {
+  test('logs each call’s subject and outcome, but not its whole input and output', async () => {
     const handler = serve(capture, async () => ({ ended: false, handle: 'sentinel-out' }), Object, {});
     await handler(event, context);
     const about = { level: 'INFO', step: 'capture', request: 'request-1', ...ticket };

@@ -38,7 +38,7 @@ const warnings = (stack: Stack) =>
     .findWarning('*', Match.stringLikeRegexp('the stack is in'))
     .map(({ entry }) => JSON.stringify(entry.data));
 
-test('an app of one’s own has the tags of the config, and the endpoints of private networks', () => {
+test('a user’s own CDK app gets the config’s tags, and the endpoints of private networks', () => {
   const template = Template.fromStack(stackIn());
   template.hasResourceProperties('AWS::S3::Bucket', {
     Tags: Match.arrayWith([{ Key: 'team', Value: 'ledger' }]),
@@ -46,7 +46,7 @@ test('an app of one’s own has the tags of the config, and the endpoints of pri
   expect(Object.keys(template.findOutputs('Endpoints'))).toHaveLength(1);
 });
 
-test('a stack in another account or Region than the config says is warned of, if both are known', () => {
+test('a stack in another account or Region than configured gets a warning, if both are known', () => {
   expect(warnings(stackIn())).toEqual([]);
   expect(warnings(stackIn({ account: '111111111111', region: 'eu-central-1' }))).toEqual([]);
   const elsewhere = new Set(warnings(stackIn({ account: '222222222222', region: 'eu-west-1' })));

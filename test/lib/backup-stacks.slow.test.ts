@@ -38,7 +38,7 @@ const schedulesOf = (template: Template): ScheduleProperties[] =>
 describe('a network', () => {
   const [small] = templatesOf([canton('one'), canton('two', { enabled: false, every: '1 day' })]);
 
-  test('that is small is one protected stack, with its tags, where the config says', () => {
+  test('a small network is one protected, tagged stack in the configured account and Region', () => {
     const [stack, ...more] = stacksOf([canton('one')]);
     expect(more).toEqual([]);
     expect(stack).toMatchObject({ stackName: 'Ledgerhold-acme', terminationProtection: true });
@@ -58,7 +58,7 @@ describe('a network', () => {
     expect(named).toEqual([]);
   });
 
-  test('keeps what it has stored, and its keys, when the stack is removed', () => {
+  test('keeps its data and keys when the stack is removed', () => {
     for (const type of ['AWS::S3::Bucket', 'AWS::KMS::Key']) {
       for (const resource of Object.values(small?.findResources(type) ?? {})) {
         expect(resource).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' });
@@ -71,7 +71,7 @@ describe('a schedule', () => {
   const [template] = templatesOf([canton('one'), canton('two', { enabled: false, every: '1 day' })]);
   const schedules = () => (template === undefined ? [] : schedulesOf(template));
 
-  test('is there for each node, every 4 hours in the time zone unless the config says otherwise', () => {
+  test('each node has a schedule, by default every 4 hours in the time zone', () => {
     expect(schedules()).toMatchObject([
       { ScheduleExpression: 'cron(0 0,4,8,12,16,20 * * ? *)', State: 'ENABLED' },
       { ScheduleExpression: 'cron(0 0 * * ? *)', State: 'DISABLED' },
@@ -79,7 +79,7 @@ describe('a schedule', () => {
     for (const each of schedules()) expect(each).toMatchObject({ ScheduleExpressionTimezone: 'Europe/Zurich' });
   });
 
-  test('starts at its instant, is tried again for an hour, and leaves what failed in an encrypted queue', () => {
+  test('starts on time, is retried for an hour, and sends failures to an encrypted queue', () => {
     for (const each of schedules()) {
       expect(each).toMatchObject({
         FlexibleTimeWindow: { Mode: 'OFF' },
@@ -92,7 +92,7 @@ describe('a schedule', () => {
     template?.hasResourceProperties('AWS::SQS::Queue', { SqsManagedSseEnabled: true });
   });
 
-  test('asks for a run that the first step takes, once EventBridge has filled in the time', () => {
+  test('its input is valid for the first step once EventBridge has filled in the time', () => {
     const [first] = schedules();
     const { run } = JSON.parse(String(first?.Target.Input)) as { run: unknown };
     const asked = RunRequest.parse(run);
@@ -118,7 +118,7 @@ describe('a schedule', () => {
     });
   });
 
-  test('that EventBridge cannot say is refused before anything is deployed', () => {
+  test('a schedule that EventBridge cannot express is refused before deployment', () => {
     expect(() => stacksOf([canton('one', { every: '90 minutes' })])).toThrow(
       expect.objectContaining({ name: 'NotACron' }),
     );
@@ -173,7 +173,7 @@ describe('a node in a private network', () => {
 });
 
 test.each(['strong', 'both', 'weak'])(
-  'cdk-nag finds nothing but what is acknowledged in any of the stacks, with %s references between them',
+  'cdk-nag has only acknowledged findings in all stacks, with %s references between them',
   (strength) => {
     const context = { [UNBUNDLED]: true, [DEFAULT_CROSS_STACK_REFERENCES]: strength };
     const app = new App({ context });
@@ -183,7 +183,7 @@ test.each(['strong', 'both', 'weak'])(
   },
 );
 
-test('each key says what it is for and what is lost with it, in fields that outlive the stack', () => {
+test('each key describes its purpose and what is lost with it, in fields that outlive the stack', () => {
   const [main] = templatesOf([canton('one')]);
   const keys = Object.entries(main?.findResources('AWS::KMS::Key') ?? {});
   const aliases = Object.values(main?.findResources('AWS::KMS::Alias') ?? {});
@@ -200,7 +200,7 @@ test('each key says what it is for and what is lost with it, in fields that outl
   for (const alias of aliases) expect(alias).not.toHaveProperty('DeletionPolicy', 'Retain');
 });
 
-test('logs of state machines have names that need no line in the account’s resource policy, and are new in each stack', () => {
+test('state machine log groups need no entry in the account’s resource policy, and are unique per stack', () => {
   const [main] = templatesOf([canton('one')]);
   const names = Object.values(main?.findResources('AWS::Logs::LogGroup') ?? {}).flatMap(
     ({ Properties: { LogGroupName: name } }) => (name === undefined ? [] : [name]),
@@ -220,7 +220,7 @@ describe('the quota of snapshots', () => {
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
 
-  test('is enough for a network without `retention`, which gets one that fits', () => {
+  test('a network without `retention` gets a default that fits the quota', () => {
     expect(synthesize([canton('one')])).toEqual([
       expect.stringMatching(
         /^aws:cdk:info at most 54 manual snapshots .* quota is 100.*keepLast: 12, daily: 14, weekly: 4/,
@@ -235,7 +235,7 @@ describe('the quota of snapshots', () => {
   });
 });
 
-test('an app of one’s own is given the same as our stacks: what the config says of lock, retention and listeners', () => {
+test('a user’s own CDK app gets the same lock, retention and notifications as our stacks', () => {
   const objectLock = { mode: 'governance', records: '30 days', artifacts: '7 days' };
   const parts = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const asked = { retention: { keepLast: 3 }, notify: { emails: ['a@example.com'] }, timeZone: 'Europe/Zurich' };

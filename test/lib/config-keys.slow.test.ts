@@ -88,7 +88,7 @@ function changesOrIsRefused(path: Path, value: unknown, before: string): boolean
 const { deployed, printed } = synthesize(FULL);
 const named = [...printed.matchAll(/does not use (.*); only/g)].flatMap(([, keys = '']) => keys.split(', '));
 
-test('every key of a config is in the deployment, changes it, is refused, or is named', () => {
+test('every config key is deployed, changes the deployment, is refused, or is reported', () => {
   const isNamed = (key: string) => named.some((each) => key === each || key.startsWith(`${each}.`));
   const isDeployedAsWritten = (value: unknown) => typeof value === 'string' && deployed.includes(value);
   const open = listLeaves(FULL).filter(({ key, value }) => !isNamed(key) && !isDeployedAsWritten(value));
@@ -104,7 +104,7 @@ test('a receiver that only `serve` notifies is a warning, and the keys of the co
   expect(named).not.toContain('encryption.recipients');
 });
 
-test('what the parser adds for a deployment is not named', () => {
+test('defaults that the parser adds for a deployment are not reported', () => {
   const { network, aws, nodes } = example;
   expect(synthesize({ network, aws, nodes: [nodes[1]] }).printed).not.toMatch(
     /does not use .*(vault|signing|encryption)/,

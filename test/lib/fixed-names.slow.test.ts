@@ -37,7 +37,7 @@ function namesByStack(network: string, nodes: readonly object[], more: object = 
 
 const namesOf = (...given: Parameters<typeof namesByStack>): string[] => namesByStack(...given).flat();
 
-test('networks and nodes whose names begin like others share an account, with no name in it twice', () => {
+test('networks and nodes with overlapping name prefixes share an account without name collisions', () => {
   const chains = ['b', 'second', '2', 'backup', 'group2'].map(chain);
   const names = [
     ...namesOf('acme', [NODE, ISOLATED_NODE, ...chains]),
@@ -60,7 +60,7 @@ test('a network in a further Region of its account has other roles, dashboard an
   expect(ofAccount[1]).toContain('AWS::IAM::Role ledgerhold-acme_us-east-1_Delivery');
 });
 
-test('a node that is switched off can move to a stack with a lower number, where its alarms would have taken names', () => {
+test('a disabled node can move to a lower-numbered stack without colliding alarm names', () => {
   const [, second = []] = namesByStack('acme', [NODE, ISOLATED_NODE]);
   const takenWith = (enabled: boolean) => {
     const [first = []] = namesByStack('acme', [{ ...ISOLATED_NODE, enabled }, NODE]);

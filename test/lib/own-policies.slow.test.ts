@@ -206,7 +206,7 @@ test('every function of the app has run to its end', () => {
   ]);
 });
 
-test('the history has led them through deliveries, restores, copies and deletions', () => {
+test('the scenario has covered deliveries, restores, copies and deletions', () => {
   const { resources, aws } = deployment;
   const getRole = (name: string) =>
     resources

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { withConfigFile } from '../../lib/read-config.ts';
 
-test('a config that is missing is printed with what to do, and without lines of code', () => {
+test('a missing config is printed with a remedy, and without a stack trace', () => {
   let thrown: unknown;
   try {
     withConfigFile('no-such-config.yaml', (config) => config);

@@ -19,7 +19,7 @@ test('members with accounts get no API without `aws`, and a warning says so', ()
   expect(warned('')).toEqual([]);
 });
 
-test('what no Lambda can capture is named with what would let it', () => {
+test('a component that no Lambda can back up is reported, with a fix', () => {
   const database =
     "{ name: p-1, protocol: canton, components: { participant: { postgres: { url: 'postgres://u@db/p' } } } }";
   expect(warned(AWS, database)).toEqual([

@@ -50,7 +50,7 @@ function resourcesOf(retained: string): Readonly<Record<string, Resource>> {
 const ofType = (resources: Readonly<Record<string, Resource>>, type: string) =>
   Object.entries(resources).filter(([, { Type }]) => Type === type);
 
-test('a stack uses what an earlier one has left, and creates only what is missing', () => {
+test('a stack reuses an earlier stack’s retained resources, and creates only what is missing', () => {
   const fresh = resourcesOf('');
   const again = resourcesOf(RETAINED);
   expect(ofType(again, 'AWS::S3::Bucket')).toEqual([]);
@@ -69,7 +69,7 @@ test('a stack uses what an earlier one has left, and creates only what is missin
   expect(JSON.stringify(again)).toContain(SECRET);
 });
 
-test('a stack with a vault of its own uses a secret that is left', () => {
+test('a stack with its own vault reuses a retained secret', () => {
   const fresh = resourcesOf('');
   const again = resourcesOf(`\n    secrets: ['${SECRET}']`);
   const left = new Set(Object.keys(again));
@@ -77,7 +77,7 @@ test('a stack with a vault of its own uses a secret that is left', () => {
   expect(missing).toEqual([expect.stringMatching(/^LedgerBackupIdentitiesvalidator1/)]);
 });
 
-test('a vault is taken up only with its keys', () => {
+test('a vault is adopted only together with its keys', () => {
   const retained = '\n    bucket: acme-vault';
   expect(() => parseConfig('ledgerhold.yaml', configWith(retained))).toThrow('a vault is adopted with its three keys');
 });

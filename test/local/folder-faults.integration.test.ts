@@ -37,7 +37,7 @@ async function* zeros(megabytes: number): AsyncGenerator<Uint8Array> {
 describe('a writer that is killed', () => {
   // From the first block of an object to well into the next ones, which take some 10 ms each.
   test.each([0, 3, 7, 13, 29, 61])(
-    '%i ms into its work leaves whole objects only, and the next one works',
+    'a writer killed after %i ms leaves only complete objects, and the next one works',
     async (ms) => {
       const writer = spawn(process.execPath, [join(import.meta.dirname, '../support/vault-writer.ts'), root]);
       await once(writer.stdout, 'data');
@@ -147,7 +147,7 @@ async function refusesWhenReadOnly(): Promise<void> {
   expect((await refusal(createFolderJanitor(root).remove('a/x'))).remedy).toContain('read-write');
 }
 
-describe('what is not ours in the folder', () => {
+describe('foreign files in the folder', () => {
   test('a symbolic link is refused, wherever it stands and wherever it leads', async () => {
     const vault = createFolderVault(root);
     await vault.putOnce('a/x', hello);
@@ -187,7 +187,7 @@ describe('what is not ours in the folder', () => {
     await expect(listed()).rejects.toBeInstanceOf(VaultUnavailable);
   });
 
-  test('names that no writer of ours can have made are passed over', async () => {
+  test('file names that we never write are ignored', async () => {
     await createFolderVault(root).putOnce('a/x', hello);
     await mkdir(join(root, 'lost+found'));
     await writeFile(join(root, 'lost+found/x'), '');
@@ -195,7 +195,7 @@ describe('what is not ours in the folder', () => {
     expect(await listed()).toMatchObject([{ key: 'a/x' }]);
   });
 
-  test('a folder is no object, and an object no folder', async () => {
+  test('a folder is not treated as an object, nor an object as a folder', async () => {
     const vault = createFolderVault(root);
     await vault.putOnce('a/x', hello);
     await expect(vault.putOnce('a', hello)).rejects.toBeInstanceOf(InvalidKey);
@@ -205,7 +205,7 @@ describe('what is not ours in the folder', () => {
 });
 
 describe('files and folders', () => {
-  test('are for their owner alone, and nothing is made before the first write', async () => {
+  test('only their owner can access them, and nothing is created before the first write', async () => {
     const vault = createFolderVault(root);
     expect(await vault.get('a/b/x')).toBeUndefined();
     expect(await listed()).toEqual([]);

@@ -16,7 +16,7 @@ behavesLikeAVault('a folder', async () => {
   };
 });
 
-test('a sweep under a clock that is ahead leaves the file that this process is writing', async () => {
+test('a cleanup with a clock that is ahead keeps the file that this process is writing', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   async function* sweepBetweenChunks() {
     yield Buffer.from('a');

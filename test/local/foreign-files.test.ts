@@ -22,14 +22,14 @@ const hex = 'a'.repeat(64);
 const run = { node: 'node-1', slot: '2026-11-21T08:00:00Z', fence: 1 };
 const document = layout.getManifestKey('node-1', 1);
 
-describe('a vault may begin in a folder', () => {
+describe('a new vault may be created in a folder', () => {
   test('that is not there, or has only what an operating system leaves on a disk', async () => {
     await assertOnlyVaultFiles(join(folder, 'not/yet'));
     await put('lost+found/x', '.Trash-1000/info/x', 'System Volume Information/x', '.DS_Store');
     await assertOnlyVaultFiles(folder);
   });
 
-  test('whose files are a vault’s, whatever part of it has been copied there', async () => {
+  test('that has only vault files, even a partial copy', async () => {
     await put(
       layout.FORMAT_KEY,
       layout.getPublicKeyObjectKey(hex),
@@ -56,7 +56,7 @@ describe('a vault may begin in a folder', () => {
   });
 });
 
-describe('a vault may not begin', () => {
+describe('a new vault may not be created', () => {
   test.each(['README.md', 'Überweisung.pdf', 'sets/seal.ts', 'members/anna/photo.jpg', 'a/b/c/d.txt'])(
     'beside %s',
     async (name) => {

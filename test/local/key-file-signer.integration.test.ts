@@ -23,7 +23,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 describe('generateSigningKeyFile', () => {
-  test('writes a key that only its owner can read, and gives the public half', async () => {
+  test('writes a key that only its owner can read, and returns the public key', async () => {
     const publicKey = await generateSigningKeyFile(path);
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(await (await createKeyFileSigner(path)).fingerprint()).toBe(computeKeyFingerprint(publicKey));
@@ -70,12 +70,12 @@ describe('createKeyFileSigner', () => {
     expect(isAccessibleToOthers(stats, user)).toBe(exposed);
   });
 
-  test('says of a path what stands there, or that nothing does', async () => {
+  test('says what is at a wrong path, or that nothing is', async () => {
     await expect(createKeyFileSigner(path)).rejects.toThrow('it does not exist');
     await expect(createKeyFileSigner(folder)).rejects.toThrow('it is a folder');
   });
 
-  test('refuses what is no key of its kind, without a word of what it holds', async () => {
+  test('refuses a file that is not a suitable key, without printing its content', async () => {
     const rsa = generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey.export({ type: 'pkcs8', format: 'pem' });
     const cut = readFileSync((await generateSigningKeyFile(path), path), 'utf8').replace(
       /.{20}\n-----END/,

@@ -17,8 +17,8 @@ const fill = (disk: string) =>
     expect(error.code).toBe('ENOSPC');
   });
 
-describeWithMount('the reserve of a vault', () => {
-  test('lets documents be written on a full disk, and is made whole when there is room', () => {
+describeWithMount('a vault’s reserved disk space', () => {
+  test('lets documents be written on a full disk, and is refilled when there is room', () => {
     const disk = join(folder, 'disk');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
@@ -44,7 +44,7 @@ describeWithMount('the reserve of a vault', () => {
     });
   });
 
-  test('ends, and then the disk is as full as it is', () => {
+  test('once it is used up, writes fail as on any full disk', () => {
     const disk = join(folder, 'none');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');

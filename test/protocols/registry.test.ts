@@ -34,7 +34,7 @@ describe.each(ledgers.filter(({ example }) => example !== undefined))(
   },
 );
 
-test('an unknown protocol is refused with the nearest one', () => {
+test('an unknown protocol is refused, with the closest name as a suggestion', () => {
   expect(() => getProtocol('slice')).toThrow(UnknownProtocol);
   expect(() => getProtocol('slice')).toThrow(expect.objectContaining({ remedy: 'Did you mean "splice"?' }));
 });

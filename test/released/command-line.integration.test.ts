@@ -77,17 +77,17 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test('the second vault of the third is verified', async () => {
+  test('the third release’s second vault verifies', async () => {
     expect((await verify('third', 'second')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('the signed report of the third is verified', async () => {
+  test('the third release’s signed report verifies', async () => {
     const report = 'reports/report-20261226T165500Z-94c096e0.html';
     const cwd = join(folder, 'third');
     expect((await runCli(['verify', '--report', report, '--public-key', 'public-key.pem'], { cwd })).exit).toBe(0);
   });
 
-  test('the restore plan of the third is read', () => {
+  test('the third release’s restore plan can be read', () => {
     const plan: unknown = JSON.parse(readFileSync(join(folder, 'third/restore.json'), 'utf8'));
     expect(RestorePlan.parse(plan)).toMatchObject({ set: 'validator-1/3' });
   });
@@ -112,12 +112,12 @@ describe('what the releases stored', () => {
     return rows;
   }
 
-  test('the Lightning replica of the second returns every change', async () => {
+  test('the second release’s Lightning replica returns every change', async () => {
     const invoices = await queryReplica('second', 'alice', 'SELECT text FROM invoices ORDER BY id');
     expect(invoices.map((row) => row['text'])).toEqual(['invoice 1', 'invoice 2', 'invoice 3']);
   });
 
-  test('the Lightning replica of the third returns the last version', async () => {
+  test('the third release’s Lightning replica returns the last version', async () => {
     const [row] = await queryReplica('third', 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");
     expect(row?.['intval']).toBe(2452);
   });

@@ -10,7 +10,7 @@ interface Operation {
 const { paths } = buildOpenApi() as { paths: Record<string, Record<string, Operation>> };
 
 describe('spec/openapi.json', () => {
-  test('is what the API is made of (node scripts/document-api.ts)', () => {
+  test('matches the API’s routes (node scripts/document-api.ts)', () => {
     expect(readFileSync(new URL('../../spec/openapi.json', import.meta.url), 'utf8')).toBe(renderOpenApi());
   });
 

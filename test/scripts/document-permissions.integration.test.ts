@@ -23,12 +23,12 @@ describe('the permissions of a deployed network', () => {
     expect(page).toBe(renderPermissionsPage(app));
   });
 
-  test('each have a reason, and no role has a policy of somebody else', () => {
+  test('each has a reason, and no role has a managed policy from elsewhere', () => {
     expect(unexplained(app)).toEqual([]);
     expect(listRolePermissions(app).length).toBeGreaterThanOrEqual(8);
   });
 
-  test('name no action by a wildcard, and no resource by nothing else, but where a service knows no narrower one', () => {
+  test('no action is a wildcard, and a resource only where the service allows nothing narrower', () => {
     const statements = listRolePermissions(app).flatMap(({ name, statements: own }) =>
       own.map(({ statement }) => ({ name, actions: [statement.Action].flat(), on: [statement.Resource].flat() })),
     );
@@ -44,7 +44,7 @@ describe('the permissions of a deployed network', () => {
     ).toEqual([]);
   });
 
-  test('are found without a reason where somebody adds one beside the rule', () => {
+  test('a permission added without a reason is detected', () => {
     const spoilt = createExampleApp();
     const role = spoilt.node
       .findAll()

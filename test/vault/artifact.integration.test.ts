@@ -36,7 +36,7 @@ describe('an artifact', () => {
   const ways = (['zstd', 'gzip', 'none'] as const).flatMap((compress) =>
     [true, false].map((secret) => [compress, secret] as const),
   );
-  test.each(ways)('comes back as it was captured (%s, encrypted: %s)', async (compress, secret) => {
+  test.each(ways)('is read back exactly as it was stored (%s, encrypted: %s)', async (compress, secret) => {
     const { identity, recipient } = await generateAgeIdentity();
     const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
     for (const size of [0, 1, 65_536, 3_000_001]) {
@@ -63,7 +63,7 @@ describe('an artifact', () => {
   });
 
   test.each(ways)(
-    'of which any bit has changed is not opened as if it were whole (%s, encrypted: %s)',
+    'a file with any changed bit is not opened as intact (%s, encrypted: %s)',
     async (compress, secret) => {
       const { identity, recipient } = await generateAgeIdentity();
       const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
@@ -101,14 +101,14 @@ describe('an artifact', () => {
     },
   );
 
-  test('that is encrypted is not opened without what opens it', async () => {
+  test('an encrypted file is not opened without a key', async () => {
     const { recipient } = await generateAgeIdentity();
     const artifact = await stored(createSampleBytes(10), { encryption: createAgeEncryption([recipient]) });
     expect(() => openDecodedArtifactStream(vault, artifact)).toThrow(IdentityNeeded);
   });
 
   test.each(['zstd', 'gzip', 'none'] as const)(
-    'whose source fails is not stored, and fails by the source’s own error (%s)',
+    'nothing is stored if the source fails, and its error is passed on (%s)',
     async (compress) => {
       const broken = new Error('the source broke');
       let closed = false;
@@ -127,7 +127,7 @@ describe('an artifact', () => {
   );
 
   test.each(['zstd', 'gzip', 'none'] as const)(
-    'whose storing is given up is not stored, and leaves its source closed (%s)',
+    'an aborted write stores nothing, and closes its source (%s)',
     async (compress) => {
       const abort = new AbortController();
       const closed = Promise.withResolvers<void>();
@@ -151,7 +151,7 @@ describe('an artifact', () => {
     },
   );
 
-  test('whose hashing thread ends is not stored, and leaves no file behind', async () => {
+  test('nothing is stored or left behind if the hashing thread dies', async () => {
     const post = jest.spyOn(Worker.prototype, 'postMessage').mockImplementationOnce(function (this: Worker) {
       void this.terminate();
     });
@@ -183,7 +183,7 @@ describe('an artifact', () => {
     },
   );
 
-  test('takes pieces that are valid only until the next is asked for', async () => {
+  test('accepts chunks that are valid only until the next is requested', async () => {
     const shared = Buffer.alloc(50_000);
     const source = async function* () {
       for (let piece = 0; piece < 40; piece += 1) {

@@ -25,7 +25,7 @@ async function createRecords() {
 }
 
 describe('evidence records', () => {
-  test('damage ends a read, and a later read ends the damage, in that vault only', async () => {
+  test('damage cancels a recorded read, and a later read clears the damage, in that vault only', async () => {
     const { record, load, vault } = await createRecords();
     await record(1, [read(1), read(2), { ...read(2), vault: 'second' } as Result]);
     await record(2, [damaged(2)]);
@@ -39,7 +39,7 @@ describe('evidence records', () => {
     expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
   });
 
-  test('a chain is read when all its blocks are, and as long ago as the oldest', async () => {
+  test('a chain counts as read when all its blocks are, as of the oldest read', async () => {
     const { record, load } = await createRecords();
     await record(1, [{ kind: 'read', blocks: [0, 99], files: [] }]);
     await record(2, [{ kind: 'read', blocks: [200, 299], files: [] }]);
@@ -49,19 +49,19 @@ describe('evidence records', () => {
     expect(getReadAt(await load(), { blocks: [50, 299] })).toEqual(day(2));
   });
 
-  test('writers at the same time lose nothing', async () => {
+  test('concurrent writers lose nothing', async () => {
     const { record, load } = await createRecords();
     await Promise.all([1, 2, 3].map((seq) => record(1, [damaged(seq)])));
     expect((await load()).damage).toHaveLength(3);
   });
 
-  test('no news writes no record', async () => {
+  test('no record is written if nothing has changed', async () => {
     const { record } = await createRecords();
     await record(1, [damaged(1)]);
     expect(await record(2, [damaged(1), { kind: 'task', task: 'retention' }])).toBeUndefined();
   });
 
-  test('a key holds for the same recipients, or else for one backup', async () => {
+  test('a confirmed key applies to backups with the same recipients, or else to one backup', async () => {
     const { record, load } = await createRecords();
     await record(1, [
       { kind: 'key', seq: 1, opened: true },

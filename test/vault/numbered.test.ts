@@ -28,7 +28,7 @@ function filled(numbers: readonly number[]) {
   return { vault, listings: () => listings };
 }
 
-test('the newest of any numbers is found, wherever one was seen before and whatever is missing', async () => {
+test('the highest number is found, whatever was seen before and whatever is missing', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 3000 }), { maxLength: 40 });
   await fc.assert(
     fc.asyncProperty(numbers, fc.integer({ min: 0, max: 3100 }), async (some, near) => {
@@ -44,7 +44,7 @@ test('the highest numbers that a key can have are found, too, and end the search
   }
 });
 
-test('it takes one listing from where it was seen before, and few for a chain of ten years', async () => {
+test('takes one listing from a known position, and few for ten years of backups', async () => {
   const { vault, listings } = filled(Array.from({ length: 21_900 }, (_, n) => n + 1));
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);

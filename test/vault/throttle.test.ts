@@ -12,7 +12,7 @@ function fakeTimer() {
   return { now: () => now, wait, pass: (milliseconds: number) => (now += milliseconds) };
 }
 
-describe('a paced stream', () => {
+describe('a throttled stream', () => {
   test('never gets ahead of its rate by more than a quarter of a second, however its bytes are cut', async () => {
     const law = async (size: number, rate: number) => {
       const timer = fakeTimer();
@@ -39,7 +39,7 @@ describe('a paced stream', () => {
     expect(timer.now()).toBeCloseTo(60_000 + (10_000 / 1000 - 0.25) * 1000, 0);
   });
 
-  test('ends its wait when it is given up', async () => {
+  test('an abort ends its wait', async () => {
     const abort = new AbortController();
     const reading = (async () => {
       for await (const _ of throttleStream(splitIntoChunks(Buffer.alloc(10), 5), 0.001, abort.signal));

@@ -57,7 +57,7 @@ describeWithChromium('the page', (getBrowser) => {
     toy = await buildToyVault({ backups: 3, chainBackups: 3, members: 2, now: new Date(Date.now() - 60_000) });
   });
 
-  test('keeps HTML and long texts as text; axe finds nothing in any view, light or dark, narrow or wide', async () => {
+  test('shows HTML and long texts as text; axe finds no accessibility issue in any view, theme or width', async () => {
     const awkward = { ...toy, vault: toy.vault.copy() };
     await addAwkwardRecords(awkward, new Date());
     await using folder = await writeToyFolder(awkward);
@@ -95,7 +95,7 @@ describeWithChromium('the page', (getBrowser) => {
     expect(view.faults).toEqual([]);
   });
 
-  test('shows a vault that is damaged, newer, unreachable or empty as that, and never green', async () => {
+  test('shows a damaged, newer, unreachable or empty vault as such, and never green', async () => {
     const read = { ...toy, vault: toy.vault.copy() };
     const trust = await loadPinnedAndEndorsedKeys(read.vault, [toy.keys.publicKey]);
     const writer = { vault: read.vault, trust, network: NETWORK, signer: toy.keys.signer, by: 'verify' };

@@ -111,7 +111,7 @@ test('a session ends after sign-out or 8 hours, and the provider must ask for a 
   expect(await old.getStatus('api/state')).toBe(401);
 });
 
-describe('nobody is signed in', () => {
+describe('sign-in is refused', () => {
   test.each([
     ['an expired token', () => ({ claims: { exp: Math.floor(Date.now() / 1000) - 600 } }), /"exp"/],
     ['another client’s token', () => ({ claims: { aud: 'another' } }), /"aud"/],
@@ -125,7 +125,7 @@ describe('nobody is signed in', () => {
     expect(log).toEqual([expect.stringMatching(reason)]);
   });
 
-  test('by a wrong state, in another browser, after 15 minutes, or with a used code', async () => {
+  test('with a wrong state, in another browser, after 15 minutes, or with a used code', async () => {
     const { authorize, getStatus, getCookies, wait } = await startConsole();
     const callback = await authorize('operator');
     const cookie = getCookies();
@@ -144,7 +144,7 @@ describe('nobody is signed in', () => {
     expect(await getStatus('api/state')).toBe(401);
   });
 
-  test('by forwarding headers, which move no address either', async () => {
+  test('through forwarding headers, which do not change any address either', async () => {
     const { getStatus, follow, authorize } = await startConsole();
     expect(await getStatus('api/state', {}, FORGED)).toBe(401);
     expect(await follow('auth/login', {}, FORGED)).toContain(encodeURIComponent(`${URL_OF_CONSOLE}/auth/callback`));
@@ -175,7 +175,7 @@ describe('nobody is signed in', () => {
 });
 
 test.each(['https://evil.example', '//evil.example', '/\\evil.example', '../other', 'a\r\nb'])(
-  'sign-in does not lead on to %j',
+  'sign-in does not redirect to %j',
   async (view) => {
     const response = await (await startConsole()).send(`auth/login?${new URLSearchParams({ view }).toString()}`);
     expect([response.status, response.headers.get('location')]).toEqual([400, null]);

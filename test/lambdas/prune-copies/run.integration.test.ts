@@ -125,7 +125,7 @@ describe('retention in the second account', () => {
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
 
-  test('keeps the newest whole backup, while each newer one lacks a snapshot', async () => {
+  test('keeps the newest complete backup while each newer one lacks a snapshot', async () => {
     await liveDays('manual', 'manual', 'manual');
     const { snapshots, clusterSnapshots } = fixture.there.state;
     snapshots.delete([...snapshots.keys()][1] ?? '');
@@ -133,7 +133,7 @@ describe('retention in the second account', () => {
     expect(await prune()).toMatchObject({ removed: 0 });
   });
 
-  test('deletes files only when both retentions have let them go, and they are not copied again', async () => {
+  test('deletes files only when both retentions allow it, and they are not copied again', async () => {
     await liveDays('manual', 'manual', 'manual');
     const listReferences = () => [...fixture.second.objects.keys()].filter((key) => key.endsWith('.snapshot.json'));
     await expireInFirstVault(1);

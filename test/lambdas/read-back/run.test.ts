@@ -4,7 +4,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-test('it puts a missing dump back into the first vault, and only reports one that the second lacks', async () => {
+test('restores a missing dump in the first vault, and only reports one missing in the second', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   const { vault, keys } = fixture;
   const second = new MemoryVault();

@@ -283,7 +283,7 @@ function damage(key: string, member: string): void {
 }
 
 describe('the watchdog, with the alarms as they are deployed', () => {
-  test('raises none while all is well, and gives each of its alarms a value', async () => {
+  test('raises no alarm while all is well, and publishes a metric for each', async () => {
     await sealAt(4);
     await sealAt(8);
     const { metrics } = await fixture.turn();
@@ -306,7 +306,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());
   });
 
-  test('that no longer runs raises all that its absence is a danger to, and first of all its own', () => {
+  test('a stopped watchdog raises its own alarm first, and all that depend on it', () => {
     const absent = ofSets.filter(
       (name) =>
         getCloudWatchAlarmRule(name).missing === 'breaching' &&
@@ -317,7 +317,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(new Set(raised.map(parseAlarmKind))).toEqual(new Set(absent));
   });
 
-  test('that nothing is expected of, such as over a chain that is switched off, wakes nobody', async () => {
+  test('a disabled chain pages nobody', async () => {
     const idle = await startWatchdogFixture([]);
     try {
       const { metrics } = await idle.turn();
@@ -328,13 +328,13 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     }
   });
 
-  test('that comes late once wakes nobody', async () => {
+  test('one late watchdog run pages nobody', async () => {
     await sealAt(8);
     const { metrics } = await fixture.turn();
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 
-  test('is driven into a fault for each of its alarms', () => {
+  test('each of its alarms is raised by a simulated fault', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
     const watched = ofSets.filter((name) => getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));

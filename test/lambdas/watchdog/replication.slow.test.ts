@@ -56,7 +56,7 @@ const alarmsIn = (resources: Resources): AlarmProperties[] =>
 
 const SYNCHRONOUS = ', replication: { mode: synchronous }';
 
-describe('the alarm for a replication in RDS that is not as declared', () => {
+describe('the alarm for RDS replication that differs from the config', () => {
   let undeclared: Resources;
   let declared: Resources;
   beforeAll(() => {
@@ -102,7 +102,7 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
     expect(await states(declared, databases(replica, { MultiAZ: true }))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'ALARM' });
   });
 
-  test('is raised if RDS does not say how a database is kept', async () => {
+  test('is raised if RDS does not report how a database is replicated', async () => {
     const rds = databases({ MultiAZ: true }, replica);
     rds.onCall(({ params }) =>
       params['DBInstanceIdentifier'] === 'sequencer-db' ? { code: 'AccessDenied', status: 403 } : undefined,

@@ -89,8 +89,8 @@ const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
   });
 const SLOT = '2026-11-01T08:00:00Z';
 
-describe('a turn of the watchdog', () => {
-  test('measures the age of each component since its capture began, and says what it could not', async () => {
+describe('one watchdog run', () => {
+  test('measures each component’s age from the start of its backup, and reports what it could not measure', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -116,7 +116,7 @@ describe('a turn of the watchdog', () => {
     ['Europe/Zurich', '2026-10-25T03:00:00Z'],
     ['America/New_York', '2026-03-08T08:00:00Z'],
     ['America/New_York', '2026-11-01T09:00:00Z'],
-  ])('goes by the clock on the wall on a day that it changes: in %s a run was due at %s', async (timeZone, slot) => {
+  ])('follows wall-clock time on the day of a clock change: in %s a run was due at %s', async (timeZone, slot) => {
     const node = WatchedNode.parse({ ...watched('toy-1'), timeZone });
     const input = { network, snapshots: false, ofNetwork: true, nodes: [node], keys: [] };
     // Half an hour before the next one.
@@ -131,7 +131,7 @@ describe('a turn of the watchdog', () => {
     expect([await silence(begun), await silence(new WatchedVault())]).toEqual([0, 12_600]);
   });
 
-  test('sees the others where one node cannot be read', async () => {
+  test('still checks the other nodes if one cannot be read', async () => {
     const vault = new WatchedVault();
     for (const node of ['toy-1', 'toy-2', 'toy-3']) await seal(vault, node, SLOT);
     vault.refused = 'toy-2';
@@ -144,7 +144,7 @@ describe('a turn of the watchdog', () => {
     );
   });
 
-  test('fails after all else was measured if what it met is no error of ours', async () => {
+  test('an unexpected error fails the run after everything else was measured', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -173,7 +173,7 @@ describe('a turn of the watchdog', () => {
     expect(values.get('RpoAge toy-1 app')).toBe(540 + 14_400);
   });
 
-  test('sees a run under way, until its lease has run out', async () => {
+  test('sees a run as in progress until its lease expires', async () => {
     const vault = new WatchedVault();
     const at = (time: string) => ({ vault, keys, now: () => new Date(time) });
     await createToySteps(at('2026-11-01T08:01:00Z'), buildToyRun(SLOT)).claim();
@@ -184,7 +184,7 @@ describe('a turn of the watchdog', () => {
     expect(values.get('RunningFor toy-1')).toBe(0);
   });
 
-  test('believes a reference to a snapshot only if RDS has it whole', async () => {
+  test('trusts a snapshot reference only if RDS has the complete snapshot', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
@@ -263,7 +263,7 @@ describe('a turn of the watchdog', () => {
     expect(values.has('DrillAge toy-1')).toBe(false);
   });
 
-  test('costs the same few calls however long the chain is, and reads few nodes at once', async () => {
+  test('makes the same few calls however many backups exist, and reads few nodes at once', async () => {
     const vault = new WatchedVault();
     const many = Array.from({ length: 15 }, (_, n) => `toy-${n + 1}`);
     for (const node of many) await seal(vault, node, SLOT);

@@ -18,7 +18,7 @@ beforeAll(() => {
 });
 
 describe('the alarms of a network', () => {
-  test('are those of the table, and for each node as many as are counted', () => {
+  test('match the alarm table, with the expected number per node', () => {
     const named = (part: string) => made.alarms.filter(({ AlarmName }) => AlarmName.includes(part));
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
@@ -46,7 +46,7 @@ describe('the alarms of a network', () => {
     }
   });
 
-  test('that count what AWS counts name its metrics and the very resource', () => {
+  test('alarms on AWS’s own metrics name the metric and the exact resource', () => {
     const { backup, idOf } = made;
     const { workflow, steps, retention } = backup;
     const stateMachine = idOf(workflow.stateMachine.stateMachineArn);
@@ -108,7 +108,7 @@ function inputOf(schedule: Record<string, never> | undefined): unknown {
 }
 
 describe('the watchdog', () => {
-  test('is called every 5 minutes with what its contract takes, and is over before the next turn', () => {
+  test('runs every 5 minutes with valid input, and ends before the next run', () => {
     const [{ Properties: schedule } = { Properties: {} }] = Object.values(
       made.template.findResources('AWS::Scheduler::Schedule', ofWatchdog),
     );

@@ -47,7 +47,7 @@ function appOf(node: object, more: object = {}) {
 const { main, own, template } = appOf(chain());
 
 describe('a chain on AWS', () => {
-  test('reads the credentials of its nodes, which stand in no variable, and may read no other secret', () => {
+  test('reads its nodes’ credentials from secrets, not variables, and may read no other secret', () => {
     const { template: own } = appOf(
       chain({
         monitor: { rpc: 'http://10.0.0.5:8545', auth: { user: 'app', password: { secretsManager: USER } } },
@@ -76,7 +76,7 @@ describe('a chain on AWS', () => {
     [1, false],
     [4, true],
   ])(
-    'is started every hour, %i times a day or off (%s) as it is configured: the vault may say otherwise',
+    'is started hourly even if configured for %i runs a day or off (%s), since the vault may override that',
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {
@@ -98,7 +98,7 @@ describe('a chain on AWS', () => {
     expect(() => appOf(chain({ timesADay }))).toThrow(/timesADay/);
   });
 
-  test('starts runs that the workflow takes', () => {
+  test('the schedule’s input is valid for the workflow', () => {
     const [schedule] = Object.values(template.findResources('AWS::Scheduler::Schedule'));
     const { run } = JSON.parse(schedule?.['Properties'].Target.Input);
     expect(ChainRunRequest.parse({ ...run, slot: '2026-11-24T06:00:00Z' })).toMatchObject({ node: 'consortium' });
@@ -117,11 +117,11 @@ describe('a chain on AWS', () => {
       expect(names).toContain(`ledgerhold-acme_${name}`);
   });
 
-  test('whose nodes only one machine can find is refused by name', () => {
+  test('a chain whose nodes are reachable only locally is refused', () => {
     expect(() => appOf(chain({ monitor: { rpc: { env: 'RPC' } } }))).toThrow(/a Lambda cannot read/);
   });
 
-  test('with more validators than an environment names is refused by name', () => {
+  test('a chain with more validators than fit into a Lambda’s environment is refused', () => {
     const validators = Array.from({ length: 60 }, (_, n) => ({
       name: `v${n}`,
       rpc: `https://v${n}.example.com/rpc/long-enough`,
@@ -139,7 +139,7 @@ describe('a chain on AWS', () => {
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
-  test('in a private network waits for its three Lambdas there, which are inactive after a pause of 14 days', () => {
+  test('in a private network, waits for its three Lambdas, which become inactive after 14 idle days', () => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const retries = (of: Template) =>
       JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);
@@ -157,7 +157,7 @@ describe('a chain on AWS', () => {
 test.each([
   [{ aws: undefined, members: [BANK] }, 1],
   [{ members: [BANK] }, 0],
-])('a config without `aws` is warned that it makes no API of its members: %j', (more, warnings) => {
+])('a config without `aws` gets a warning that no members’ API is created: %j', (more, warnings) => {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const aws = { account: '111111111111', region: 'eu-central-1' };
   const [stack] = createBackupStacks(app, Config.parse({ ...PARTS, nodes: [chain()], aws, ...more }));

@@ -186,14 +186,14 @@ describe('with resources that the app defines', () => {
     expect(backup.secondVaultStack?.account).toBe('222222222222');
   });
 
-  test('the own bucket is the vault, and refuses to overwrite only there', () => {
+  test('the app’s own bucket is the vault, and overwrites are denied only under its prefix', () => {
     template.resourceCountIs('AWS::S3::Bucket', 1);
     const denied = listStatements(template, 'AWS::S3::BucketPolicy', /^Own/).flatMap(({ Resource }) => Resource);
     expect(denied).toContain('<Own>/acme/*');
     expect(denied).not.toContain('<Own>/*');
   });
 
-  test('each alarm notifies the own topic once, and nobody is warned that none does', () => {
+  test('each alarm notifies the app’s own topic once, without a warning about missing receivers', () => {
     template.resourceCountIs('AWS::SNS::Topic', 1);
     const alarms = Object.entries(template.findResources('AWS::CloudWatch::Alarm')).filter(
       ([id]) => !id.startsWith('Loss'),
@@ -328,7 +328,7 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
   );
 });
 
-test('the reference is that of the types, and each optional prop has a default', () => {
+test('the reference docs match the types, and each optional prop has a default', () => {
   const reference = renderConstructReference();
   expect(readFileSync(join(import.meta.dirname, '../../../spec/construct.md'), 'utf8')).toBe(reference);
   expect(reference).not.toMatch(/^\| `\w+\?`.*\| \|$/m);

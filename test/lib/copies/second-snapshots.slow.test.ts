@@ -22,7 +22,7 @@ if (second === undefined) throw new Error('the second vault has a stack');
 const ours = Template.fromStack(main);
 const theirs = Template.fromStack(second);
 
-describe('the role that has snapshots copied', () => {
+describe('the role that starts snapshot copies', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
@@ -46,7 +46,7 @@ describe('the role that has snapshots copied', () => {
     ]);
   });
 
-  test('takes, deletes and copies none itself, and reads no artifact but references', () => {
+  test('creates, deletes and copies no snapshots itself, and reads only snapshot references', () => {
     expect(listActions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
       'rds:ModifyDBClusterSnapshotAttribute',
       'rds:ModifyDBSnapshotAttribute',
@@ -71,7 +71,7 @@ describe('the role that copies snapshots in the second account', () => {
   const own = listStatements(theirs, 'AWS::IAM::Policy', /SnapshotKeeper/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('is for the one role of the first account', () => {
+  test('trusts only one role of the first account', () => {
     const [keeper] = Object.values(theirs.findResources('AWS::IAM::Role')).map(({ Properties }) =>
       flattenIntrinsics(Properties),
     );
@@ -113,7 +113,7 @@ describe('the role that copies snapshots in the second account', () => {
     ).toEqual(['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom']);
   });
 
-  test('is called for by the names that the first account has of it and of the key', () => {
+  test('the role’s and key’s names match what the first account expects', () => {
     theirs.hasResourceProperties('AWS::KMS::Alias', { AliasName: 'alias/ledgerhold-acme_Second' });
     const [copier] = Object.values(ours.findResources('AWS::Lambda::Function')).filter(
       ({ Properties }) => Properties.Environment?.Variables.SECOND_ROLE !== undefined,
@@ -135,19 +135,19 @@ describe('a run where there is a second vault', () => {
       ({ Action }) => Action === 'kms:DescribeKey',
     );
 
-  test('refuses the default key of RDS before anything is captured and again at each start, and may look which one that is', () => {
+  test('refuses the default RDS key before the run and at each snapshot, and may look that key up', () => {
     expect(environments(ours)).toEqual(['yes', 'yes']);
     const keys = { Resource: 'arn:aws:kms:eu-central-1:111111111111:key/*' };
     expect(looking(ours)).toMatchObject([keys, keys]);
   });
 
-  test('is as before without one', () => {
+  test('is unchanged without a second vault', () => {
     const alone = Template.fromStack(createStacks(null).main);
     expect(environments(alone)).toEqual(['no', 'no']);
     expect(looking(alone)).toEqual([]);
   });
 
-  test('knows of it in every group of the nodes', () => {
+  test('every node group knows about the second vault', () => {
     expect(
       buildBackupProps(Config.parse({ ...BASE_CONFIG, secondVault: { s3: S3 }, nodes: [NODE, ISOLATED_NODE] })),
     ).toMatchObject([{ copiedElsewhere: true, secondVault: { bucket: 'acme-second' } }, { copiedElsewhere: true }]);

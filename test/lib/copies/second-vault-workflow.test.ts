@@ -33,13 +33,13 @@ function copying(turn: (n: number) => boolean, look: (n: number) => boolean = ()
 }
 
 describe('a run of the copy', () => {
-  test('takes turn after turn until everything is there, and then succeeds', async () => {
+  test('repeats until everything is copied, and then succeeds', async () => {
     const { run, turns } = copying((n) => n === 5);
     await run();
     expect(turns()).toBe(5);
   });
 
-  test('asks again when a vault does not answer', async () => {
+  test('retries when a vault does not answer', async () => {
     const { run, turns } = copying((n) => {
       if (n === 1) throw new VaultUnavailable('away', 'Wait.');
       return true;
@@ -48,7 +48,7 @@ describe('a run of the copy', () => {
     expect(turns()).toBe(2);
   });
 
-  test('fails at once, and by its name, when the first vault is damaged: the alarm counts successes', async () => {
+  test('fails at once with a named error if the first vault is damaged', async () => {
     const { run, turns } = copying(() => {
       throw new CopyRefused(['sets/a/runs/b/c']);
     });
@@ -56,7 +56,7 @@ describe('a run of the copy', () => {
     expect(turns()).toBe(1);
   });
 
-  test('looks at what the last turn found lacking, once it has every object, until nothing is to be waited for', async () => {
+  test('after copying all objects, polls the missing snapshots until none is pending', async () => {
     const { run, turns, looks } = copying(
       (n) => n === 2,
       (n) => n === 3,
@@ -66,7 +66,7 @@ describe('a run of the copy', () => {
     expect(looks).toEqual(Array(3).fill({ snapshots, lookUntil }));
   });
 
-  test('asks again when RDS does not answer, and fails by its name for a snapshot that cannot be copied', async () => {
+  test('retries when RDS does not answer, and fails for a snapshot that cannot be copied', async () => {
     const silent = copying(
       () => true,
       (n) => {

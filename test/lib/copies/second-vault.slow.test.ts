@@ -76,7 +76,7 @@ describe('the stack of the second vault', () => {
   const allowed = policy.filter(({ Effect }) => Effect === 'Allow');
   const about = (sid: string) => policy.find(({ Sid }) => Sid === sid);
 
-  test('is deployed into the other account and Region, and all in it outlives it', () => {
+  test('is deployed to the other account and Region, and all its resources outlive it', () => {
     expect(second).toMatchObject({ stackName: 'Ledgerhold-acme-Second', terminationProtection: true });
     expect(second).toMatchObject({ account: S3.account, region: S3.region });
     for (const type of ['AWS::S3::Bucket', 'AWS::KMS::Key']) {
@@ -134,7 +134,7 @@ describe('the stack of the second vault', () => {
     expect(key[0]).toMatchObject({ Condition: { ArnEquals: { 'aws:PrincipalArn': ROLE } } });
   });
 
-  test('refuses what would overwrite, whoever asks, and any deletion by the first account', () => {
+  test('denies overwrites to everyone, and deletions to the first account', () => {
     expect(about('OnlyWriteOnce')).toMatchObject({
       Effect: 'Deny',
       Action: 's3:PutObject',
@@ -162,7 +162,7 @@ describe('the stack of the second vault', () => {
     expect(adding?.Resource).toMatch(/\/networks\/acme\/\*$/);
   });
 
-  test('is not there without a second vault on AWS, and neither are role, workflow and alarm', () => {
+  test('without a second vault on AWS there is no such stack, role, workflow or alarm', () => {
     for (const none of [null, { ...S3, endpoint: 'https://s3.example.com' }]) {
       const made = createStacks(none);
       expect(made.second).toBeUndefined();
@@ -225,13 +225,13 @@ describe('IAM, with the policies of both accounts', () => {
     expect(await may('s3:ListBucket')).toBe(true);
   });
 
-  test('lets it overwrite nothing, and nothing over a line without TLS', async () => {
+  test('lets the role overwrite nothing, and denies requests without TLS', async () => {
     expect(await may('s3:PutObject', { 's3:ObjectCreationOperation': 'true' })).toBe(false);
     expect(await may('s3:GetObject', { 'aws:SecureTransport': 'false' })).toBe(false);
   });
 
   test.each(['s3:DeleteObject', 's3:DeleteObjectVersion', 's3:BypassGovernanceRetention', 's3:PutObjectLegalHold'])(
-    'lets it not %s, whatever its own account gives it',
+    'does not let the role %s, whatever its own account allows',
     async (action) => {
       expect(await may(action)).toBe(false);
       expect(await may(action, {}, { policy: ALL, principal: ROLE })).toBe(false);
@@ -253,19 +253,19 @@ describe('IAM, with the policies of both accounts', () => {
     }
   });
 
-  test('lets nobody else of the first account in, be it an administrator', async () => {
+  test('admits nobody else from the first account, not even an administrator', async () => {
     for (const action of ['s3:GetObject', 's3:ListBucket', 's3:DeleteObject'])
       expect(await may(action, {}, OTHER)).toBe(false);
     expect(await may('s3:PutObject', once, OTHER)).toBe(false);
   });
 
-  test('lets the role do nothing that its own account does not give it', async () => {
+  test('lets the role do nothing that its own account does not allow', async () => {
     expect(await may('s3:GetObject', {}, { principal: ROLE, policy: policyOf([]) })).toBe(false);
   });
 });
 
 describe('the copy', () => {
-  test('is deployed as the build has written it, and valid to the validator of the language', () => {
+  test('the deployed definition matches the build, and is valid States Language', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
     expect(extractDefinitionWithStepNames(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
@@ -290,14 +290,14 @@ describe('SECOND_VAULT_BEHIND', () => {
     .map(({ Properties }) => Properties as AlarmProperties)
     .filter(({ AlarmName }) => AlarmName === 'ledgerhold-acme_SECOND_VAULT_BEHIND');
 
-  test('counts what AWS counts of the very state machine, in whole hours', () => {
+  test('uses the state machine’s own AWS metrics, per hour', () => {
     expect(alarm).toMatchObject({ Namespace: 'AWS/States', MetricName: 'ExecutionsSucceeded', Period: 3600 });
     expect(flattenIntrinsics(alarm?.Dimensions)).toEqual([
       { Name: 'StateMachineArn', Value: expect.stringMatching(/SecondVaultWorkflow/) },
     ]);
   });
 
-  test('is raised by two hours without a copy that ended well, and not by one', () => {
+  test('is raised after two hours without a successful copy, but not after one', () => {
     if (alarm === undefined) throw new Error('no such alarm');
     const dimensions = Object.fromEntries(alarm.Dimensions.map(({ Name, Value }) => [Name, Value])) as never;
     const ended = [{ namespace: 'AWS/States', name: 'ExecutionsSucceeded', dimensions, value: 1 }];
@@ -309,7 +309,7 @@ describe('SECOND_VAULT_BEHIND', () => {
   });
 });
 
-test('cdk-nag finds nothing but what is acknowledged, in both accounts', () => {
+test('cdk-nag has only acknowledged findings, in both accounts', () => {
   const { app } = createStacks();
   Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
   expect(() => app.synth()).not.toThrow();

@@ -60,7 +60,7 @@ describe('restore tests on AWS', () => {
     expect(off).toEqual(on);
   });
 
-  test('ask every day for each node with snapshots', () => {
+  test('a daily schedule checks each node with snapshots', () => {
     const schedules = Object.values(template.findResources('AWS::Scheduler::Schedule'));
     expect(
       schedules.map(({ Properties }) => [Properties.ScheduleExpression, JSON.parse(Properties.Target.Input)]),
@@ -135,7 +135,7 @@ describe('the isolated network', () => {
     expect(inside).toHaveLength(1);
   });
 
-  test('has as many zones as RDS wants', () => {
+  test('has as many Availability Zones as RDS requires', () => {
     const zones = (nodes: readonly object[]) => {
       const stack = appOf({ every: '7 days' }, nodes).own;
       return stack && Object.keys(Template.fromStack(stack).findResources('AWS::EC2::Subnet')).length;
@@ -159,7 +159,7 @@ describe('the roles of a restore test', () => {
   const judge = (role: string, action: string, resource: string, context: Call['context'] = {}) =>
     iam({ role: `Drills/Steps/${role}`, action, resource, context });
 
-  test('delete and change copies, and never a database of a node or of another network', async () => {
+  test('may delete and change test copies, but never a node’s or another network’s database', async () => {
     for (const [role, action] of [
       ['DrillClean', 'rds:DeleteDBInstance'],
       ['DrillCheck', 'rds:ModifyDBInstance'],
@@ -217,7 +217,7 @@ describe('the roles of a restore test', () => {
         .map(({ Action, Condition }) => [name, Action, Condition]),
     );
 
-  test('decrypt dumps and identities of this network only if the config says so, and then one role alone', async () => {
+  test('only one role may decrypt this network’s dumps and identities, and only if configured', async () => {
     const StringEquals = { 'kms:EncryptionContext:network': 'acme' };
     expect(decrypting({ every: '30 days', open: true })).toEqual([
       ['Drills/Steps/DrillOpen', 'kms:Decrypt', { StringEquals }],

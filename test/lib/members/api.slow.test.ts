@@ -50,14 +50,14 @@ if (stack === undefined) throw new Error('there is no stack');
 const template = Template.fromStack(stack);
 
 describe('the API of members on AWS', () => {
-  test('is a protected stack of its own, and there only where a member is named by its account', () => {
+  test('is a separate protected stack, created only if a member has an account', () => {
     expect(stack).toMatchObject({ stackName: 'Ledgerhold-acme-MemberApi', terminationProtection: true });
     expect(appOf([{ id: 'bank-a', folder: '/bank-a' }]).stack).toBeUndefined();
     // One that is switched off may leave.
     expect(appOf([member('bank-a', '222222222222', { enabled: false })]).stack).toBeDefined();
   });
 
-  test('wants a signature for each of its methods, and for no other path there is one', () => {
+  test('requires a signature for each method, and has no other paths', () => {
     const methods = Object.values(template.findResources('AWS::ApiGateway::Method')).map(
       ({ Properties }) => Properties,
     );
@@ -70,7 +70,7 @@ describe('the API of members on AWS', () => {
     expect(methods.every(({ Integration }) => Integration.Type === 'AWS_PROXY')).toBe(true);
   });
 
-  test('is open on the members’ paths alone, by TLS 1.3', () => {
+  test('exposes only the members’ paths, over TLS 1.3', () => {
     const [api] = Object.values(template.findResources('AWS::ApiGateway::RestApi'));
     const { Policy, SecurityPolicy, EndpointConfiguration } = api?.['Properties'] ?? {};
     expect({ SecurityPolicy, EndpointConfiguration }).toEqual({
@@ -172,13 +172,13 @@ describe('the policy of the API', () => {
     expect(await may(account, call)).toBe(allowed);
   });
 
-  test.each(['222222222222', ACCOUNT])('lets nobody of %s whom that account itself does not let', async (account) => {
+  test.each(['222222222222', ACCOUNT])('admits nobody from %s whom that account does not allow', async (account) => {
     for (const path of ['members/bank-a', 'nodes/consortium/backup']) {
       expect(await may(account, `v1/GET/${path}`, { own: [] })).toBe(false);
     }
   });
 
-  test('lets nobody who has not signed, whatever a method says', async () => {
+  test('admits no unsigned request, whatever a method says', async () => {
     expect(await may('222222222222', 'v1/GET/members/bank-a', { signed: false })).toBe(false);
   });
 });
@@ -239,7 +239,7 @@ describe('the role of the API’s Lambda', () => {
     expect(await iam({ role: 'MemberApi/Answer', action, resource, context })).toBe(allowed);
   });
 
-  test('of a bucket that somebody else has made of that name it gets nothing', async () => {
+  test('gets no access to someone else’s bucket of the same name', async () => {
     const call = { role: 'MemberApi/Answer', action: 's3:PutObject', resource: `${vault}members/a/00000001.json` };
     expect(await iam({ ...call, context: once, account: '999999999999' })).toBe(false);
   });

@@ -33,14 +33,14 @@ const resources = (template: unknown) =>
   plainly(indexResourcesByType(template as Parameters<typeof indexResourcesByType>[0]));
 
 describe('a member’s bucket', () => {
-  test.each(VARIANTS)('is by the construct what it is by the template, with %s', (_what, props) => {
+  test.each(VARIANTS)('the construct and the template give the same bucket, with %s', (_what, props) => {
     const stack = new Stack(new App(), 'Member');
     new MemberBucket(stack, 'Destination', props);
     const printed = resources(buildMemberCloudFormation(MemberBucketSpec.parse(props)));
     expect(resources(Template.fromStack(stack).toJSON())).toEqual(printed);
   });
 
-  test('is kept, closed and versioned', () => {
+  test('is retained, private and versioned', () => {
     expect(resources(buildMemberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({
       'AWS::S3::Bucket': {
         DeletionPolicy: 'Retain',
@@ -65,7 +65,7 @@ describe('a member’s bucket', () => {
     expect(JSON.stringify(buildMemberCloudFormation(cut))).toContain(`"ledgerhold-${'n'.repeat(20)}"`);
   });
 
-  test('gives what the policy of a key that there is has to have', () => {
+  test('provides the statement that an existing key’s policy needs', () => {
     const { keyStatement } = new MemberBucket(new Stack(), 'Destination', { ...plain, key: KEY });
     expect(keyStatement.toStatementJson()).toMatchObject({ Action: ['kms:GenerateDataKey', 'kms:Decrypt'] });
   });

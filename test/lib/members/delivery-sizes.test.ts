@@ -33,7 +33,7 @@ async function simulated(props: Omit<Parameters<typeof createLocalWorkflowRuntim
   return { events: tasks * (OF_A_TASK + 4 * OF_ANOTHER) + OF_ANOTHER, largest };
 }
 
-test('ten thousand members with the longest names are looked at within what one execution may hold', async () => {
+test('checking ten thousand members with the longest names fits into one execution', async () => {
   const waiting = new Set(Array.from({ length: 10_000 }, (_, n) => MemberId.parse(`bank-${n}`.padEnd(40, 'x'))));
   let looks = 0;
   const listing = defineLocalStep(listMembers, async () => {
@@ -53,7 +53,7 @@ test('ten thousand members with the longest names are looked at within what one 
   expect(events).toBeLessThan(EVENTS);
 });
 
-test('ten thousand files go to a member within what one execution may hold, though a turn bring few', async () => {
+test('delivering ten thousand files fits into one execution, even with few files per round', async () => {
   // As long as one execution may take: 160 turns of nine minutes, 63 files a turn.
   const definition = loadBuiltWorkflow('member-delivery');
   const turns = Math.ceil(definition.TimeoutSeconds / TURN_SECONDS);

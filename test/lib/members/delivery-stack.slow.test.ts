@@ -69,7 +69,7 @@ describe('deliveries on AWS', () => {
     expect(sealing(appOf(undefined).stacks)[0]?.['Properties'].Environment.Variables.DELIVERIES).toBe('');
   });
 
-  test('are on the network’s dashboard, which shows nothing of them where there are none', () => {
+  test('appear on the network’s dashboard only if there are deliveries', () => {
     const boards = (all: typeof stacks) =>
       all.flatMap((stack) => Object.values(Template.fromStack(stack).findResources('AWS::CloudWatch::Dashboard')));
     for (const gauge of ['MembersSuspended', 'MembersLagging', 'BackfillsStalled', 'MemberLag', 'MemberLagBlocks']) {
@@ -107,14 +107,14 @@ describe('deliveries on AWS', () => {
     expect(stateAfter(0, 0, 0, undefined, undefined, undefined)).toBe('ALARM');
   });
 
-  test('are nag-clean', async () => {
+  test('pass cdk-nag', async () => {
     const nagged = appOf(MEMBERS).app;
     Validations.of(nagged).addPlugins(new AwsSolutionsChecks(nagged));
     expect(() => nagged.synth()).not.toThrow();
   });
 });
 
-describe('who may what, of the deliveries', () => {
+describe('permissions of the deliveries', () => {
   let iam: Iam;
   beforeAll(() => {
     // An app that has not been synthesized yet: what lies in another stack is then still told by its path.

@@ -11,7 +11,7 @@ import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));
 
-describe('a look at the members', () => {
+describe('the workflow that checks all members', () => {
   /** The real definition over looks that answer in turn. */
   function looking(looks: readonly { readonly pages: string[][]; readonly more: boolean }[], failures = 0) {
     const started: string[] = [];
@@ -35,7 +35,7 @@ describe('a look at the members', () => {
     return { run, started, looks: () => look };
   }
 
-  test('starts a delivery to each that lacks something, and looks again while there are others', async () => {
+  test('starts a delivery to each member that is behind, page after page', async () => {
     const { run, started, looks } = looking([
       { pages: [['a', 'b'], ['c']], more: true },
       { pages: [['d']], more: false },
@@ -44,13 +44,13 @@ describe('a look at the members', () => {
     expect([started.toSorted(), looks()]).toEqual([['a', 'b', 'c', 'd'], 2]);
   });
 
-  test('ends at once where nobody lacks anything', async () => {
+  test('ends at once if no member is behind', async () => {
     const { run, started, looks } = looking([{ pages: [], more: false }]);
     await run();
     expect([started, looks()]).toEqual([[], 1]);
   });
 
-  test('asks again where starts are throttled', async () => {
+  test('retries throttled starts', async () => {
     const { run, started } = looking([{ pages: [['a']], more: false }], 2);
     await run();
     expect(started).toEqual(['a']);
@@ -75,13 +75,13 @@ describe('the delivery to one member', () => {
     };
   }
 
-  test('takes turn after turn while there is more', async () => {
+  test('repeats while there is more to deliver', async () => {
     const { run, asked } = delivering([true, true, true, false]);
     await run();
     expect(asked).toEqual(Array(4).fill('bank-a'));
   });
 
-  test('asks again when the vault is away, and fails by its name when it stays away', async () => {
+  test('retries an unreachable vault, and fails with a named error if it stays so', async () => {
     const away = new VaultUnavailable('away', 'Wait.');
     const healing = delivering([away, false]);
     await healing.run();

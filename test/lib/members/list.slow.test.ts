@@ -55,7 +55,7 @@ function synthesized(members: number, context: object, outdir?: string) {
   return app.synth();
 }
 
-test('nothing of any template grows with the members: 10,000 of them make the same as two', () => {
+test('templates do not grow with the members: 10,000 give the same as two', () => {
   const templates = (members: number) =>
     synthesized(members, { [UNBUNDLED]: true }).stacks.map(({ template }) => template);
   const most = templates(MOST);
@@ -63,11 +63,11 @@ test('nothing of any template grows with the members: 10,000 of them make the sa
   expect(most).toEqual(templates(2));
 });
 
-test('more members than that are taken for a slip of the pen', () => {
+test('a member count above the limit is refused as a mistake', () => {
   expect(() => configOf(MOST + 1)).toThrow(/10000/);
 });
 
-describe('a Lambda that goes by the list', () => {
+describe('a Lambda that uses the member list', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-listed-'));
@@ -82,7 +82,7 @@ describe('a Lambda that goes by the list', () => {
       .filter((name) => readdirSync(join(folder, name)).includes('list.json'))
       .map((name) => [name, JSON.parse(readFileSync(join(folder, name, 'list.json'), 'utf8'))] as const);
 
-  test('has every member beside its code, and no other Lambda has any', () => {
+  test('has the member list in its bundle, and no other Lambda does', () => {
     const lists = listed().map(([, list]) => list);
     expect(lists.map((list) => Object.keys(list).toSorted()).toSorted()).toEqual([
       ['chains', 'members'],
@@ -124,7 +124,7 @@ describe('a Lambda that goes by the list', () => {
   });
 });
 
-test('another list is another asset, and the same list in another order the same', () => {
+test('a changed list gives a new asset, and a reordered one does not', () => {
   const codeOf = (list: object | undefined) => {
     const stack = new Stack(new App(), 'One', { env: { account: ACCOUNT, region: REGION } });
     const environment = { VAULT_BUCKET: 'b', VAULT_PREFIX: 'p', VAULT_ACCOUNT: ACCOUNT, DELIVERIES: '' };

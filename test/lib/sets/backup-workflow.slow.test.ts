@@ -146,10 +146,10 @@ describe('a backup', () => {
   });
 });
 
-describe('a vault that is away for a moment', () => {
+describe('a briefly unreachable vault', () => {
   const away = () => new VaultUnavailable('it does not answer', 'Wait.');
   test.each(['claim exec-1', 'start app', 'poll app', 'finish app', 'seal', 'promote'])(
-    'is asked again by %s',
+    'is retried by %s',
     async (at) => {
       const { calls, run } = backup(failing(at, away(), 1));
       await run();
@@ -170,7 +170,7 @@ describe('a service that is throttled', () => {
     ['promote', secrets],
     ['start identities', kms],
     ['seal', kms],
-  ])('is asked again by %s: %s', async (at, error) => {
+  ])('is retried by %s: %s', async (at, error) => {
     const { calls, run } = backup(failing(at, error, 1));
     await run();
     expect(calls.filter((call) => call === at)).toHaveLength(2);
@@ -204,7 +204,7 @@ describe('a failure', () => {
     expect(calls).not.toContain('start participant');
   });
 
-  test('of the claim ends the run at once: there is no lease to end', async () => {
+  test('a failed claim ends the run at once, since there is no lease to release', async () => {
     const error = new StaleFence('gone', 'Nothing.');
     const { calls, run } = backup(failing('claim exec-1', error));
     await expect(run()).rejects.toBe(error);

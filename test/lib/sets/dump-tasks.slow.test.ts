@@ -49,7 +49,7 @@ function deployment(place: string, context: Record<string, unknown> = { [UNBUNDL
 }
 
 describe('a node with fargate', () => {
-  test('has its databases dumped in tasks: by address or by a secret’s ARN, and by nothing of this machine', () => {
+  test('dumps its databases in tasks, by address or secret ARN, using nothing local', () => {
     const sources = getCaptureSources(configWith(PLACE));
     expect(sources).toEqual({
       'sync-1': {
@@ -76,7 +76,7 @@ describe('a node with fargate', () => {
     [`url: 'postgres://u@h/d', tools: /opt/pg`],
     [`url: 'postgres://u@h/d', sslRootCert: ./ca.pem`],
     [`url: 'postgres://u@h/d', database: { command: printenv DB }`],
-  ])('leaves elsewhere what a task cannot have: %s', (participant) => {
+  ])('does not deploy what a task cannot access: %s', (participant) => {
     const sources = getCaptureSources(configWith(PLACE, participant))['sync-1'];
     expect(sources?.['participant']).toMatchObject({ elsewhere: { kind: 'postgres' } });
   });
@@ -152,7 +152,7 @@ describe('its tasks', () => {
     expect(JSON.stringify(opening)).not.toContain('EnvelopeKey');
   });
 
-  test('are started by one step and looked at by one, in this cluster and with these roles alone', () => {
+  test('one step starts tasks and one polls them, only in this cluster and with these roles', () => {
     const role = (step: 'startCapture' | 'pollCapture' | 'finishCapture') =>
       made.backup.steps[step].node.findChild('Role') as Role;
     const start = statementsOf(role('startCapture'));
@@ -167,7 +167,7 @@ describe('its tasks', () => {
     expect(actionsOf(role('finishCapture')).filter((each) => /ecs|iam/.test(each))).toEqual([]);
   });
 
-  test('leave nothing to object to', () => {
+  test('the tasks have no cdk-nag findings', () => {
     const { app, stack } = deployment(PLACE);
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
     expect(() => app.synth()).not.toThrow();
@@ -184,7 +184,7 @@ test('without fargate nothing of ECS is made', () => {
   expect(JSON.stringify(template.toJSON())).not.toMatch(/ecs:|iam:PassRole/);
 });
 
-test('the image is made of its Dockerfile and the one file, and the stack is made without docker', () => {
+test('the image has only its Dockerfile and one file, and the stack synthesizes without Docker', () => {
   const { app } = deployment(PLACE, {});
   const { directory } = app.synth();
   const assets = JSON.parse(readFileSync(join(directory, 'Test.assets.json'), 'utf8')).dockerImages;

@@ -24,7 +24,7 @@ interface Statement {
   readonly Resource: unknown;
 }
 
-describe('a stack for a component that a ledger’s own code captures', () => {
+describe('a stack for a component with ledger-specific backup code', () => {
   let app: App;
   let stack: Stack;
   let template: Template;
@@ -64,7 +64,7 @@ describe('a stack for a component that a ledger’s own code captures', () => {
 
   test('passes cdk-nag', () => expect(() => app.synth()).not.toThrow());
 
-  test('has an environment of the size that was counted with', () => {
+  test('the environment’s size matches the estimate', () => {
     const [variables] = Object.values(template.findResources('AWS::Lambda::Function'))
       .map(({ Properties }) => Properties.Environment?.Variables ?? {})
       .filter(({ CAPTURES }) => CAPTURES !== undefined);

@@ -139,7 +139,7 @@ describe('identities of a deployed node', () => {
     expect(fixture.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('from A to B and back to A make A current again', async () => {
+  test('changing from A to B and back makes A current again', async () => {
     const fixture = deployed();
     const a = buildIdentitiesDump('a');
     const b = { ...a, keys: buildIdentitiesDump('b').keys };

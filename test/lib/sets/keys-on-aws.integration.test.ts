@@ -130,7 +130,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(everything).not.toContain(password);
   });
 
-  test('are in the vault alone if a secret has no room for them, and it says where', async () => {
+  test('are stored only in the vault if they do not fit into a secret, which says where', async () => {
     const network = makeNetwork(20);
     await using node = await startOwner(network);
     for (const key of network.keys) node.put({ address: key.address, key, label: randomBytes(3000).toString('hex') });
@@ -152,7 +152,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(node.calls.size).toBe(0);
   });
 
-  test('that a node does not give out end the run by the same name as on one machine', async () => {
+  test('a node that withholds its keys fails the run with the same error as locally', async () => {
     await using node = await startOwner(makeNetwork(1), { fixed: { dumpprivkey: 5 } });
     const error = await captureRejection(deployed(node).backup());
     expect(error).toMatchObject({ name: 'NotMultiChain' });

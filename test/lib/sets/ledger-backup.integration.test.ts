@@ -47,7 +47,7 @@ beforeAll(() => {
 });
 
 describe('the workflow', () => {
-  test('that the build has written is the one that is deployed, whatever the config', () => {
+  test('the deployed definition matches the build, whatever the config', () => {
     const deployed = extractDefinitionWithStepNames(backup.workflow.stateMachine, backup.steps.all);
     expect({ hint: 'if not: node --run build', definition: loadBuiltWorkflow('backup') }).toMatchObject({
       definition: deployed,
@@ -55,7 +55,7 @@ describe('the workflow', () => {
     expect(deployed).toEqual(loadBuiltWorkflow('backup'));
   });
 
-  test('is valid to the validator of the language', () => {
+  test('the definition is valid States Language', () => {
     const text = JSON.stringify(loadBuiltWorkflow('backup'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
@@ -129,7 +129,7 @@ describe('a step', () => {
     expect(rights.map(({ Action }) => Action)).toEqual(['kms:GenerateDataKey']);
   });
 
-  test('is refused sources that its environment cannot hold, before anything is deployed', () => {
+  test('sources that do not fit into the environment are refused before deployment', () => {
     const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Large');
     const many = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`node-${n}`, captures['validator-1']]));
     const network = NetworkName.parse('acme');
@@ -159,7 +159,7 @@ describe('the secret of a node', () => {
     });
   });
 
-  test('is written by one role, which opens its key for that secret through Secrets Manager alone', () => {
+  test('is written by one role, which may use its key only through Secrets Manager', () => {
     const own = statements('StartCapture').filter(({ Resource }) => JSON.stringify(Resource) === JSON.stringify(arn()));
     expect(own.map(({ Action }) => Action)).toEqual([
       ['secretsmanager:PutSecretValue', 'secretsmanager:DescribeSecret'],
@@ -239,12 +239,12 @@ describe('the vault', () => {
     });
   });
 
-  test('is signed for with ECDSA P-256', () => {
+  test('documents are signed with ECDSA P-256', () => {
     template.hasResourceProperties('AWS::KMS::Key', { KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' });
   });
 });
 
-test('cdk-nag finds nothing but what is acknowledged, and finds what is added', () => {
+test('cdk-nag has only acknowledged findings, and reports new ones', () => {
   const synth = (spoil: (steps: LedgerBackup['steps']) => void) => {
     const { app, backup: other } = deployment();
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));

@@ -43,7 +43,7 @@ describe('a run of retention', () => {
     expect(most()).toBe(4);
   });
 
-  test('leaves a node whose chain is in doubt as it is, and holds up no other', async () => {
+  test('skips a node whose manifests do not verify, without blocking the others', async () => {
     const { calls, run } = retention((node) => {
       if (node === 'validator-1') throw new RetentionRefused('in doubt', 'Verify.');
     });
@@ -52,7 +52,7 @@ describe('a run of retention', () => {
   });
 
   test.each([new VaultUnavailable('away', 'Wait.'), new KmsUnavailable('a key', 'ThrottlingException')])(
-    'asks again when the vault or KMS does not answer: %s',
+    'retries when the vault or KMS does not answer: %s',
     async (error) => {
       const { calls, run } = retention((node, times) => {
         if (node === 'besu-1' && times === 1) throw error;

@@ -35,7 +35,7 @@ const statements = (): [string, Statement][] =>
   );
 
 describe('retention', () => {
-  test('is deployed as the build has written it, and valid to the validator of the language', () => {
+  test('the deployed definition matches the build, and is valid States Language', () => {
     if (backup.retention === undefined) throw new Error('the first group has the retention');
     const { workflow, steps } = backup.retention;
     expect(extractDefinitionWithStepNames(workflow.stateMachine, steps.all)).toEqual(loadBuiltWorkflow('retention'));
@@ -79,7 +79,7 @@ describe('retention', () => {
       expect(JSON.stringify(policy.Resource)).toContain(`/acme/sets/*/${kind}/*`);
   });
 
-  test('knows the policy and nothing of any node', () => {
+  test('gets the retention policy, and nothing about any node', () => {
     template.hasResourceProperties('AWS::Lambda::Function', {
       Environment: {
         Variables: { RETENTION: '{"keep":{"keepLast":6,"daily":7},"timeZone":"Europe/Zurich"}', NETWORK: 'acme' },
@@ -87,7 +87,7 @@ describe('retention', () => {
     });
   });
 
-  test('hides for a month what it removes, and then ends it', () => {
+  test('deleted objects stay recoverable for a month, and then expire', () => {
     template.hasResourceProperties('AWS::S3::Bucket', {
       LifecycleConfiguration: { Rules: [{ NoncurrentVersionExpiration: { NoncurrentDays: 30 }, Status: 'Enabled' }] },
     });

@@ -99,12 +99,12 @@ describe('a chain file that is copied from the vault’s folder', () => {
   });
 });
 
-test('a folder that is missing is named, and is not made', async () => {
+test('a missing folder is reported, and is not created', async () => {
   const found = await createFolderDestination('/nowhere/at-all', 'acme', 'bank-a').check();
   expect(found).toMatchObject([{ name: 'NO_SUCH_FOLDER' }]);
 });
 
-test('a link below the folder is named, and nothing is put where it leads', async () => {
+test('a link inside the folder is reported, and is not followed', async () => {
   const path = await mkdtemp(join(tmpdir(), 'a-'));
   const elsewhere = await mkdtemp(join(tmpdir(), 'b-'));
   await symlink(elsewhere, join(path, 'ledgerhold'));
@@ -168,7 +168,7 @@ describe('a folder that is changed after its check', () => {
     ['.ledgerhold-tmp', 'chain/n/2', 1],
     ['chain/n', 'chain/n/2', 0],
     ['chain', 'chain/n/2', 0],
-  ])('a file in the place of the folder %s is the member’s fault, by name', async (folder, key, found) => {
+  ])('a file in place of the folder %s is reported as the member’s fault', async (folder, key, found) => {
     const { path, open, put, cleanup } = await fixture();
     const share = join(path, 'ledgerhold/acme/bank-a');
     await rm(join(share, folder), { recursive: true, force: true });
@@ -179,14 +179,14 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a folder in the place of a file is the member’s fault, by name', async () => {
+  test('a folder in place of a file is reported as the member’s fault', async () => {
     const { path, open, put, cleanup } = await fixture();
     await mkdir(join(path, 'ledgerhold/acme/bank-a/chain/n/2'), { recursive: true });
     await expect(put(open(), 'chain/n/2')).rejects.toMatchObject({ fault: { name: 'IN_THE_WAY' } });
     await cleanup();
   });
 
-  test('a check finds that nothing can be written any more, though its canary is there', async () => {
+  test('a check detects that the folder is no longer writable, even if its test file exists', async () => {
     const { path, open, cleanup } = await fixture();
     const unfinished = join(path, 'ledgerhold/acme/bank-a/.ledgerhold-tmp');
     await rm(unfinished, { recursive: true });
@@ -210,7 +210,7 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a disk that goes away under way is not made anew beneath its mount', async () => {
+  test('a disk unmounted during a delivery is not recreated under its mount point', async () => {
     const { path, open, put, cleanup } = await fixture();
     const underWay = open();
     await put(underWay, 'chain/n/1');

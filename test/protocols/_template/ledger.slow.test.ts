@@ -12,7 +12,7 @@ import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const KEYS = { result: { node: 'node-1', keys: ['one', 'two'] } };
 
-describeWithPostgres('a ledger that only its own folder knows', () => {
+describeWithPostgres('a ledger that is defined only in its own folder', () => {
   let cwd = '';
   let postgres: ThrowawayPostgres;
   let rpc: Loopback;

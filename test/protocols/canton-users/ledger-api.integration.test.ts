@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     [403, 'LedgerApiRefused'],
     [404, 'NotLedgerApi'],
     [413, 'LedgerApiFailed'],
-  ])('are not captured if the participant goes on answering %s: %s', async (status, name) => {
+  ])('are not backed up if the participant keeps answering %s: %s', async (status, name) => {
     const { origin } = await start({ fault: () => status });
     await expect(fetchUsersDocument(apiOf(origin), ports.now)).rejects.toMatchObject({ name });
   });

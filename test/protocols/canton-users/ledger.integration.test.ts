@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
   });
 
-  test('are nowhere in clear, and the receipt has only their number', async () => {
+  test('are never stored unencrypted, and the receipt has only their count', async () => {
     for (const { name, bytes } of await readAll(join(cwd, 'vault'))) {
       expect([name, bytes.includes('alice')]).toEqual([name, false]);
     }
@@ -91,7 +91,7 @@ describe('the users of a participant', () => {
   });
 });
 
-describe('a participant that was restored to a time before them', () => {
+describe('a participant restored to a time before its users were created', () => {
   let restored = createEmptyParticipant();
   const usersRestore = (...args: string[]) => [
     'restore',
@@ -157,7 +157,7 @@ describe('a participant that was restored to a time before them', () => {
     expect([...restored.providers.keys()]).toEqual(['partner']);
   });
 
-  test('gets its parties before Canton 3.6 only on the word that it has caught up', async () => {
+  test('before Canton 3.6, gets its parties only if the operator confirms that it has caught up', async () => {
     delete restored.times;
     await cli(...usersRestore());
     const { stdout } = await cli(...usersRestore());
@@ -168,7 +168,7 @@ describe('a participant that was restored to a time before them', () => {
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
   });
 
-  test('gets no party on that word if it says itself that it is behind', async () => {
+  test('gets no parties despite that confirmation if it reports being behind', async () => {
     expect(await json(...usersRestore('--caught-up'))).toMatchObject({ code: 'USERS_RESTORED' });
     expect(restored.parties.size).toBe(0);
   });
@@ -183,7 +183,7 @@ describe('a participant that was restored to a time before them', () => {
     expect(fresh.calls.slice(before).filter((call) => call.startsWith('POST'))).toEqual([]);
   });
 
-  test('is not put back by `restore apply`: the plan names the command that does it', async () => {
+  test('`restore apply` does not restore users, and the plan names the command that does', async () => {
     const { stdout } = await cli('restore', 'plan', '--out', 'plan.json', '--config', 'new.yaml');
     expect(stdout).toContain('Run `ledgerhold restore users` when the restored participant runs');
     expect(stdout).not.toContain('restore apply');
@@ -212,7 +212,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stdout).toContain('is at 2026-11-21T08:01:30.000000Z, needs more than 2026-11-21T08:01:00.000000Z');
   });
 
-  test('says which synchronizers it does not hold for, since the participant is not connected to them', async () => {
+  test('lists the synchronizers that cannot be checked because the participant is not connected', async () => {
     const old = 'old::1220ab';
     const passed = 'passed::1220ab';
     participant.state.namesAll = true;
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
   });
 
-  test('is unknown before Canton 3.6, which does not say how far it is', async () => {
+  test('is unknown before Canton 3.6, which does not report its progress', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);

@@ -46,7 +46,7 @@ describe('a recorded network', () => {
     });
   });
 
-  test('dumped sequencer first is violated, and both times are named', () => {
+  test('dumping the sequencer first is a violation, and both times are reported', () => {
     const verdict = verdictOf('b');
     expect(verdict).toMatchObject({
       status: 'violated',
@@ -63,7 +63,7 @@ describe('a recorded network', () => {
     );
   });
 
-  test('says who each node is', () => {
+  test('identifies each node', () => {
     const identities = CANTON_ROLES.map((role) => read(role, loadRecordedFacts('a')[role])).map((reading) =>
       reading.status === 'known' ? reading.identity?.replace(/::1220[0-9a-f]{64}$/, '') : reading.status,
     );
@@ -71,7 +71,7 @@ describe('a recorded network', () => {
   });
 });
 
-describe('which database it is', () => {
+describe('detecting a database’s role', () => {
   test('a node’s role is detected from rows, since every node has all tables', () => {
     expect(read('participant', mediator)).toEqual({
       status: 'refused',
@@ -83,7 +83,7 @@ describe('which database it is', () => {
     });
   });
 
-  test.each(['participant', 'mediator', 'sequencer'])('without one row of a %s it is refused as empty', (role) => {
+  test.each(['participant', 'mediator', 'sequencer'])('a %s database without any row is refused as empty', (role) => {
     expect(read(role, empty)).toMatchObject({ status: 'refused', reason: expect.stringContaining('empty') });
     expect(read(role, {})).toMatchObject({
       status: 'refused',
@@ -91,7 +91,7 @@ describe('which database it is', () => {
     });
   });
 
-  test('rows of two roles are doubt', () => {
+  test('rows of two roles make the result unknown', () => {
     const both = { ...participant, med_response_aggregations: buildRows({ request_id: '1' }) };
     expect(read('participant', both)).toEqual({
       status: 'unknown',
@@ -99,7 +99,7 @@ describe('which database it is', () => {
     });
   });
 
-  test('an app whose tables nobody knows is unknown', () => {
+  test('an app with unrecognized tables is unknown', () => {
     expect(read('app', {})).toEqual({ status: 'unknown', reason: 'no schema has a table store_last_ingested_offsets' });
   });
 });
@@ -160,7 +160,7 @@ describe('a position', () => {
     });
   });
 
-  test('that is no number is named, and so are two schemas that disagree', () => {
+  test('a non-numeric position is reported, and so are two schemas that disagree', () => {
     expect(read('participant', buildLedgerFacts('12e3'))).toMatchObject({
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',
@@ -177,7 +177,7 @@ describe('a position', () => {
     });
   });
 
-  test('of a participant that is another node than its database says is unknown', () => {
+  test('is unknown if a participant’s id differs from its database’s', () => {
     const facts = buildLedgerFacts('7', {
       common_node_id: buildRows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
     });

@@ -18,7 +18,7 @@ test('a Canton node has the keys in its database, encrypted or not, and those in
   });
 });
 
-test('another database has none, and one that cannot be read to its end is in doubt', () => {
+test('another kind of database has no keys, and a partly unreadable one is unknown', () => {
   expect(readPrivateAndKmsKeyIds({ common_crypto_private_keys: [] })).toBeUndefined();
   const long = { common_crypto_private_keys: [{ schema: 'public', status: 'too-many-rows' } as const] };
   expect(() => readPrivateAndKmsKeyIds(long)).toThrow('too many rows');

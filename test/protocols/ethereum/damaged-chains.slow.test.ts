@@ -52,7 +52,7 @@ describe('a file of blocks', () => {
     });
   });
 
-  test('is the same however its stream is cut', () => {
+  test('the result is the same however the stream is split', () => {
     const whole = verify(file);
     for (const piece of [1, 2, 7, 600, 4096]) expect(verifyBytes(file, keccak, 'auto', piece)).toEqual(whole);
   });
@@ -85,7 +85,7 @@ describe('a file of blocks', () => {
     ]);
   });
 
-  test('with a block of another chain between is broken there and behind it', async () => {
+  test('a block from another chain breaks the file there and at the next block', async () => {
     const other = await buildToyChain(BLOCKS.map((block, at) => (at === 1 ? { ...block, fields: [9] } : block)));
     const { problems } = verify(...chain.blocks.map((block, at) => (at === 3 ? (other.blocks[3] ?? block) : block)));
     expect(problems).toEqual([
@@ -130,12 +130,12 @@ describe('a file of blocks', () => {
     ]);
   });
 
-  test('keeps items of blocks that nobody knows yet, and says how many were not checked', async () => {
+  test('keeps unknown block fields, and says how many were not checked', async () => {
     const { blocks } = await buildToyChain([{}, { withdrawals: [], more: [[1, 2], Uint8Array.of(3)] }]);
     expect(verify(...blocks)).toMatchObject({ blocks: 2, unchecked: 2, problems: [] });
   });
 
-  test('of another chain altogether lists its first problems and counts the others', () => {
+  test('a file of another chain lists its first problems, and counts the rest', () => {
     const { problems, moreProblems } = verify(...Array.from({ length: 30 }, () => chain.blocks[1] ?? file));
     expect([problems.length, moreProblems]).toEqual([16, 13]);
   });

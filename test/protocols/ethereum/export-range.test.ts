@@ -66,7 +66,7 @@ describe('a range of blocks', () => {
     });
   });
 
-  test('of which one is missing, or comes twice, fails with its number', async () => {
+  test('a missing or repeated block fails with its number', async () => {
     const [two, three, four, five] = chain.blocks.slice(2, 6) as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
     for (const blocks of [[two, four, five], [two, three, three, four, five], [two, four, three, five], []]) {
       await expect(through({}, blocks)).rejects.toMatchObject({ name: 'ChainBroken' });

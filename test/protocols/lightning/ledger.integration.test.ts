@@ -85,7 +85,7 @@ describe('a Core Lightning node', () => {
     },
   );
 
-  test('gets both back as files', async () => {
+  test('both are restored as files', async () => {
     for (const [component, bytes] of [
       ['hsm-secret', secret],
       ['emergency-recover', recovery],
@@ -97,7 +97,7 @@ describe('a Core Lightning node', () => {
     }
   });
 
-  test('leaves no secret in clear anywhere', async () => {
+  test('leaves no secret unencrypted anywhere', async () => {
     const find = createSecretFinder(new Map([['hsm_secret', secret.toString('latin1')]]));
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
@@ -148,7 +148,7 @@ describe('a Core Lightning node', () => {
     await rm(spool, { recursive: true });
   });
 
-  test('that is down is asked in vain, and the socket is named', async () => {
+  test('a node that is down fails, and the error names its socket', async () => {
     await using gone = await startLightningRpc({});
     await rm(join(gone.folder, 'lightning-rpc'));
     const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replaceAll(node.folder, gone.folder);

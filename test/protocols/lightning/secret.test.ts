@@ -50,7 +50,7 @@ describe('an hsm_secret', () => {
     expect(deriveNodeIdReadingFromSecret(bytes).status).toBe('unknown');
   });
 
-  test('of any bytes is read without a throw', () => {
+  test('any bytes are parsed without throwing', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(['known', 'unknown']).toContain(deriveNodeIdReadingFromSecret(bytes).status);

@@ -37,13 +37,13 @@ describeWithRecordings('the addresses of a recorded MultiChain network', () => {
     );
   });
 
-  test('have another form in each chain, and a key of one chain is none of another', () => {
+  test('differ between chains, and a key of one chain is invalid in another', () => {
     const { ledger2, ...ledger1 } = derivation();
     expect(derivePrivateKeyAddress(ledger2.wif, formOf(ledger2))).toBe(ledger2.address);
     expect(derivePrivateKeyAddress(ledger2.wif, formOf({ ...ledger1, ledger2 }))).toBeUndefined();
   });
 
-  test('do not follow from a key with a wrong character, a cut one, or text', () => {
+  test('are not derived from a mistyped or truncated key, or from text', () => {
     const all = derivation();
     const wif = all.keys[0]?.wif ?? '';
     for (const text of [`${wif.slice(0, -1)}1`, wif.slice(1), wif.slice(0, -3), '', '0OIl', 'hello', `${wif}1`]) {

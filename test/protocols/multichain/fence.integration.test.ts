@@ -81,7 +81,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is refused while the old node runs, whatever a person says: both could spend the same', async () => {
+  test('is refused while the old node runs, whatever the operator says, since both could spend the same funds', async () => {
     const [{ address } = { address: '' }] = network.keys;
     for (const more of [[], ['--fenced'], ['--because', 'its machine is gone']]) {
       expect(await apply(...more)).toMatchObject({
@@ -132,7 +132,7 @@ nodes:
     expect(headers[0]).not.toHaveProperty('authorization');
   });
 
-  test('needs no word of a person once nothing answers, and no peer sees the old node', async () => {
+  test('needs no confirmation once the old node is silent and no peer sees it', async () => {
     await all();
     await stop(master);
     expect(await apply('--dry-run')).toMatchObject({ code: 'PREVIEWED', fence: { state: 'fenced', missing: [] } });
@@ -163,7 +163,7 @@ nodes:
     }
   });
 
-  test('needs a person’s word where anyone can connect: no peer knows who is connected', async () => {
+  test('needs a confirmation if anyone can connect, since peers cannot tell who is connected', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     expect(await apply('--fenced')).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
@@ -194,7 +194,7 @@ nodes:
     expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toBeUndefined();
   });
 
-  test('names an old node of `replaces` that has come back, also where no peer greets with an address', async () => {
+  test('reports an old node in `replaces` that has come back, even if no peer announces an address', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     const port = Number(new URL(master?.origin ?? '').port);
@@ -238,7 +238,7 @@ nodes:
     });
   });
 
-  test('does not take a new node for the old one that greets with the same address, as after -initprivkey', async () => {
+  test('does not mistake a new node for the old one when both announce one address, as after -initprivkey', async () => {
     await all();
     await stop(master);
     const [key] = network.keys;

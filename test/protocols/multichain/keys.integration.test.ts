@@ -45,8 +45,8 @@ describe('the address of a key', () => {
   });
 });
 
-describe('capturing a wallet', () => {
-  test('goes on until no address is new', async () => {
+describe('backing up a wallet', () => {
+  test('repeats until no new address appears', async () => {
     const network = makeNetwork(8);
     const [watched, ...late] = [0, 1, 2].map(() => deriveKey(randomBytes(32), network.chain.parameters));
     if (watched === undefined) throw new Error('no key');
@@ -67,7 +67,7 @@ describe('capturing a wallet', () => {
     expect(watchOnly).toEqual([]);
   });
 
-  test('gives up on a wallet that never stands still', async () => {
+  test('gives up on a wallet that keeps changing', async () => {
     const network = makeNetwork(1);
     const before = (method: string) => {
       const key = deriveKey(randomBytes(32), network.chain.parameters);
@@ -77,7 +77,7 @@ describe('capturing a wallet', () => {
     await expect(capture(node)).rejects.toMatchObject({ name: 'WalletChanging' });
   });
 
-  test('waits for a node that has no room for a call', async () => {
+  test('waits for a node whose request queue is full', async () => {
     const busy = [false, true, false, true];
     await using node = await startOwner(makeNetwork(3), { isBusy: () => busy.shift() ?? false });
     expect((await capture(node)).keys.length).toBe(3);
@@ -111,7 +111,7 @@ describe('capturing a wallet', () => {
     }
   });
 
-  test('of a node that has lost its wallet.dat is refused: it lists all addresses, and owns none', async () => {
+  test('a node that has lost its wallet.dat is refused: it lists all addresses, but owns none', async () => {
     const network = makeNetwork(2);
     await using node = await startOwner(network);
     for (const { address } of network.keys) node.put({ address, isLost: true });
@@ -167,7 +167,7 @@ describe('capturing a wallet', () => {
     expect(await capture(node)).toMatchObject({ balances: { [address]: [{ name: 'silver', qty: 5 }] } });
   });
 
-  test('of a node that ends meanwhile stores nothing', async () => {
+  test('stores nothing if the node exits meanwhile', async () => {
     const ends = (method: string) => {
       if (method === 'dumpprivkey') void node[Symbol.asyncDispose]();
     };
@@ -178,7 +178,7 @@ describe('capturing a wallet', () => {
     expect(stored).toEqual([]);
   });
 
-  test('of a node that lists an address twice has its key once', async () => {
+  test('stores a key once if the node lists its address twice', async () => {
     const network = makeNetwork(3);
     await using node = await startOwner(network);
     const twice = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
@@ -186,7 +186,7 @@ describe('capturing a wallet', () => {
     expect((await capture(other)).keys.length).toBe(3);
   });
 
-  test('from an answer that is cut off stores nothing', async () => {
+  test('stores nothing from a truncated response', async () => {
     await using node = await startOwner(makeNetwork(3));
     await using proxy = await serve(async (request, response) => {
       const { headers, method = '' } = request;
@@ -204,13 +204,13 @@ describe('capturing a wallet', () => {
     expect(stored).toEqual([]);
   });
 
-  test('with a wrong password ends with RpcRefused', async () => {
+  test('a wrong password fails with RpcRefused', async () => {
     await using node = await startOwner(makeNetwork(1));
     const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts([], 'wrong'));
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
   });
 
-  test('of a node that gives the key of one address for another is refused', async () => {
+  test('a node that returns the wrong key for an address is refused', async () => {
     const network = makeNetwork(2);
     const [one, other] = network.keys;
     if (one === undefined || other === undefined) throw new Error('no keys');
@@ -221,7 +221,7 @@ describe('capturing a wallet', () => {
   });
 });
 
-describe('putting keys back', () => {
+describe('restoring keys', () => {
   const captured = async (network: Network, prepare?: (node: MockMultiChainNode) => void): Promise<Buffer> => {
     const stored: Buffer[] = [];
     await using node = await startOwner(network);
@@ -232,7 +232,7 @@ describe('putting keys back', () => {
   const putBack = async (node: MockMultiChainNode, bytes: Buffer, more?: object) =>
     await createKeysComponent(buildNodeConfig(node.origin, more)).restoreIntoNode?.(bytes, createFetchPorts([]));
 
-  test('continues after an interruption, and then has the chain read again', async () => {
+  test('continues after an interruption, and then rescans the chain', async () => {
     const network = makeNetwork(5);
     const bytes = await captured(network);
     let isCut = true;
@@ -251,7 +251,7 @@ describe('putting keys back', () => {
     expect(total?.qty).toBe(1 + 2 + 3 + 4 + 5);
   });
 
-  test('leaves the addresses alone that the node has besides', async () => {
+  test('leaves the node’s other addresses alone', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const other = deriveKey(randomBytes(32), network.chain.parameters);
@@ -278,7 +278,7 @@ describe('putting keys back', () => {
     await expect(putBack(deaf, bytes)).rejects.toMatchObject({ name: 'ImportIncomplete' });
   });
 
-  test('into a node that has lost its wallet.dat imports what it still lists, and it can be captured again', async () => {
+  test('a node that lost its wallet.dat gets the keys that it still lists, and can be backed up again', async () => {
     const network = makeNetwork(2);
     const [watched = '', later = ''] = [0, 1].map(() => deriveKey(randomBytes(32), network.chain.parameters).address);
     const bytes = await captured(network, (old) => old.answer('importaddress', watched));
@@ -301,7 +301,7 @@ describe('putting keys back', () => {
     });
   });
 
-  test('finds what has happened since the capture, and says where the chain has gone on', async () => {
+  test('finds what has happened since the backup, and says how far the chain has advanced', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const [{ address } = { address: '' }] = network.keys;
@@ -406,7 +406,7 @@ describe('putting keys back', () => {
     expect(node.answer('getinfo')).toMatchObject({ miningpaused, incomingpaused: false });
   });
 
-  test('into another chain, or from a damaged document, imports nothing', async () => {
+  test('imports nothing into another chain, or from a damaged document', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     await using stranger = await startNode({ chain: makeNetwork(0).chain, password });
@@ -421,7 +421,7 @@ describe('putting keys back', () => {
     expect([stranger.wallet.size, node.wallet.size]).toEqual([0, 0]);
   });
 
-  test('is no success while the node has not read the chain', async () => {
+  test('does not succeed until the node has rescanned the chain', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const fixed = { importaddress: null };

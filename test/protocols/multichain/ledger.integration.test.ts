@@ -81,7 +81,7 @@ describe('a running MultiChain node', () => {
     expect(await readdir(join(cwd, 'shared'))).toEqual([]);
   });
 
-  test('leaves no private key in clear anywhere', async () => {
+  test('leaves no private key unencrypted anywhere', async () => {
     const find = createSecretFinder(new Map(own.map(({ address, text }) => [address, text])));
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
@@ -137,7 +137,7 @@ describe('a lost MultiChain node', () => {
     isLost = false;
   });
 
-  test('comes back on a new one: every address its own again, with the same balances', async () => {
+  test('is restored on a new node, with all its addresses and the same balances', async () => {
     await using fresh = await startNode({ chain, password });
     await writeFile(join(cwd, 'new.yaml'), config(fresh.origin, recipient));
     const into = ['--config', 'new.yaml', '--identity', 'identity.txt'];
@@ -167,7 +167,7 @@ describe('a lost MultiChain node', () => {
     expect(holdings(fresh)).toEqual(holdings(master));
   });
 
-  test('is not called restored on a new one that is too far behind to know its streams', async () => {
+  test('is not reported as restored on a node too far behind to know its streams', async () => {
     const behind = { ...chain, streams: chain.streams.slice(0, 1) };
     await using fresh = await startNode({ chain: behind, password });
     await writeFile(join(cwd, 'behind.yaml'), config(fresh.origin, recipient).replace('./vault', './vault-copy'));
@@ -187,7 +187,7 @@ describe('a lost MultiChain node', () => {
     });
   });
 
-  test('has its keys in a file too', async () => {
+  test('its keys can also be extracted to a file', async () => {
     const out = ['--only', 'keys', '--to', 'keys.json', '--identity', 'identity.txt'];
     expect(await json('restore', ...out)).toMatchObject({ code: 'WRITTEN' });
     const file = JSON.parse(await readFile(join(cwd, 'keys.json'), 'utf8')) as { keys: { key: string }[] };
@@ -195,7 +195,7 @@ describe('a lost MultiChain node', () => {
     await rm(join(cwd, 'keys.json'));
   });
 
-  test('has its own copies of the wallet, for those who want to start with them', async () => {
+  test('the node’s own wallet copies can also be extracted', async () => {
     for (const [component, end] of [
       ['wallet-dump', '\n# End of dump\n'],
       ['wallet-file', own.at(-1)?.text ?? ''],

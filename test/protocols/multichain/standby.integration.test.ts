@@ -63,7 +63,7 @@ nodes:
       ismine ? [address] : [],
     );
 
-  test('gets what is new each time, and then has all of it, with the same balances', async () => {
+  test('gets the new keys at each sync, and then has all of them, with the same balances', async () => {
     standby.answer('pause', 'mining');
     expect(await sync()).toMatchObject({ ok: true, code: 'IN_SYNC', addresses: 14, copied: { keys: 12, others: 2 } });
     expect(ownedBy(standby)).toEqual(expect.arrayContaining(ownedBy(master)));
@@ -178,7 +178,7 @@ nodes:
     expect(await sync()).toMatchObject({ code: 'STANDBY_MISSING' });
   });
 
-  test('is looked at by `doctor`, which says who may send', async () => {
+  test('`doctor` checks it, and says which node may send', async () => {
     const doctor = async () => (await cli('doctor')).stdout;
     expect(await doctor()).toContain('master and the standby of master are both unpaused');
     standby.answer('pause', 'mining');
@@ -189,7 +189,7 @@ nodes:
     expect(await doctor()).toContain('neither may send');
   });
 
-  test('is in `status`, with who may send', async () => {
+  test('`status` shows it, and which node may send', async () => {
     const status = async () => (await cli('status')).stdout;
     expect(await status()).toContain(
       `BOTH CAN SPEND THE SAME ASSETS: ${master.origin} may send, ${standby.origin} may send`,

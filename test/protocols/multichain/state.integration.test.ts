@@ -53,7 +53,7 @@ async function makeData(): Promise<string> {
 }
 
 describeWithRecordings('the data folder of a real replica', () => {
-  test('comes back byte by byte', async () => {
+  test('is restored byte for byte', async () => {
     execFileSync('tar', ['-xJf', getRecordingPath('multichain/files/stopped-replica-m3.tar.xz'), '-C', folder]);
     const archive = await archiveOf(join(folder, 'ledger1'));
     expect(reader?.(archive)).toMatchObject({
@@ -132,7 +132,7 @@ describe('a stored data folder', () => {
     await expect(splitDataFolderIntoTarChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
   });
 
-  test('is not made if a file’s name has no room in it, which is named', async () => {
+  test('is not stored if a file name is too long, and that name is reported', async () => {
     const data = await makeData();
     const name = 'f'.repeat(101);
     await writeFile(join(data, name), '');

@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(async () => fixture[Symbol.asyncDispose]());
 
 describe('a replica that a backup stops', () => {
-  test('runs again, and is stored whole, with what it writes only at its end', async () => {
+  test('is restarted, and is stored completely, including what it writes on exit', async () => {
     const { cwd, json } = fixture;
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('backup')).toMatchObject({ code: 'SEALED', verdict: 'proven' });
@@ -110,7 +110,7 @@ describe('a replica that a backup stops', () => {
     await pollUntilDefined(async () => (await fixture.isRunning()) || undefined, 'the replica runs');
   });
 
-  test('that does not start again is named, and the next command starts it', async () => {
+  test('a replica that does not restart is reported, and the next command starts it', async () => {
     await fixture.configure({ start: 'false', more: 'startWithin: 1 second' });
     const { stdout, stderr } = await fixture.cli('backup');
     expect(stdout + stderr).toContain('replica DOES NOT RUN');

@@ -43,7 +43,7 @@ const files = [
 ] as const;
 
 describe('an archive', () => {
-  test('is what tar reads', () => {
+  test('the system’s tar can read it', () => {
     const input = archive(files);
     const names = execFileSync('tar', ['-tf', '-'], { input }).toString().trim().split('\n');
     expect(names).toEqual(files.map(([path]) => path));
@@ -73,7 +73,7 @@ describe('an archive', () => {
     expect(() => read(change(archive(files)))).toThrow(expect.objectContaining({ name: 'TarDamaged' }));
   });
 
-  test('has no room for a name that no slash cuts', () => {
+  test('refuses a long name that cannot be split at a slash', () => {
     expect(() => encodeTarHeader(file('f'.repeat(101), 0))).toThrow(RangeError);
   });
 });

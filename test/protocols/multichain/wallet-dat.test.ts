@@ -35,7 +35,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   });
 });
 
-test('the stand-in writes a wallet.dat of this form', () => {
+test('the fake node writes a wallet.dat in this format', () => {
   const { chain, keys } = makeNetwork(5);
   const addresses = extractOwnedAddresses(buildWalletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
   expect(addresses).toEqual(keys.slice(0, 3).map(({ address }) => address));

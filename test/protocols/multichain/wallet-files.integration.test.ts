@@ -36,7 +36,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
   });
 });
 
-describe('capturing what the node writes of its wallet', () => {
+describe('backing up the node’s own wallet export', () => {
   let folder = '';
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-wallet-'));
@@ -87,7 +87,7 @@ describe('capturing what the node writes of its wallet', () => {
     expect(listWalletFileComponents(reduced.node)).toEqual([]);
   });
 
-  test('fails by name where there is no such folder', async () => {
+  test('fails with a named error if the folder does not exist', async () => {
     await using node = await startOwner(makeNetwork(1));
     for (const file of listWalletFileComponents(
       buildNodeConfig(node.origin, { walletFolder: join(folder, 'missing') }),

@@ -101,7 +101,7 @@ nodes:
     expect(await snapshots()).toEqual(before);
   });
 
-  test('that is not there is named', async () => {
+  test('a missing volume is reported', async () => {
     await config('other-data');
     expect(await cli('backup')).toMatchObject({
       json: { code: 'KUBECTL_FAILED', error: { message: expect.stringContaining('"other-data" not found') } },

@@ -42,7 +42,7 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
   };
 }
 
-test('the very bytes are stored, and the receipt says whose they are, but no key', async () => {
+test('the exact bytes are stored, and the receipt names their owner but no key', async () => {
   const answer = buildSvIdentities();
   const asked: unknown[] = [];
   await using server = await serve((request, response) => {
@@ -80,7 +80,7 @@ test.each([
   [200, { identities: { ...identities, mediator: undefined } }, 'NotSvIdentities', 'violation'],
   [200, { identities: { ...identities, participant: { id: SENTINEL } } }, 'NotSvIdentities', 'violation'],
   [200, buildSvIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
-])('%i with %.40j is %s, and says nothing of the answer', async (status, body, name, kind) => {
+])('%i with %.40j is %s, and the response is not printed', async (status, body, name, kind) => {
   await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
   const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };
   const error = await captureRejection(fetchSvIdentities(source, portsTo(server.origin)));

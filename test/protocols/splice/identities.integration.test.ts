@@ -65,7 +65,7 @@ describe('fetchIdentities', () => {
     }
   });
 
-  test('the fingerprint is of id and keys: neither snapshot, version nor order change it, a key does', async () => {
+  test('the fingerprint depends only on id and keys, not on snapshot, version or order', async () => {
     const dump = buildIdentitiesDump();
     const { fingerprint } = await factsOf(dump);
     const again = {
@@ -79,7 +79,7 @@ describe('fetchIdentities', () => {
     expect((await factsOf({ ...dump, id: buildParticipantId('bob') })).fingerprint).not.toBe(fingerprint);
   });
 
-  test('a dump made by hand has no version, and fields that nobody knows yet do no harm', async () => {
+  test('a hand-made dump may lack a version, and unknown fields are ignored', async () => {
     const { version, ...dump } = buildIdentitiesDump();
     expect(await factsOf({ ...dump, future: true })).toMatchObject({ version: undefined });
   });
@@ -234,7 +234,7 @@ describe('captureIdentities', () => {
     });
   });
 
-  test('is what the caller makes of the error where they are not to be had: the databases go on', async () => {
+  test('unavailable identities are left to the caller, so that the databases are still backed up', async () => {
     await using server = await serve(answering({ error: 'secret key downloads are disabled' }, 400));
     const store = () => Promise.reject(new Error('stored'));
     const instead = { startedAt: clock().toISOString(), notes: { absent: 'missing' } } as unknown as Captured;
@@ -249,7 +249,7 @@ describe('captureIdentities', () => {
       expect(messages[1]).toContain(setting);
   });
 
-  test('ends when it is given up: an interruption is no missing identity', async () => {
+  test('an abort is not reported as missing identities', async () => {
     await using server = await serve((_, response) => void response.write('{"id":'));
     const given = AbortSignal.abort(new Error('given up'));
     const without = () => Promise.reject(new Error('went on without'));
@@ -257,7 +257,7 @@ describe('captureIdentities', () => {
     await expect(capture).rejects.toThrow('given up');
   });
 
-  test('forgets the bytes when they cannot be stored', async () => {
+  test('discards the bytes when they cannot be stored', async () => {
     await using server = await serve(answering(buildIdentitiesDump()));
     let given: Uint8Array = Buffer.alloc(0);
     const store = (bytes: Uint8Array) => {

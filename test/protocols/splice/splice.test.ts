@@ -39,14 +39,14 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
   });
 
 describe('a validator', () => {
-  test('whose app is ahead of its participant by one is violated, in numbers', () => {
+  test('an app ahead of its participant by one is a violation, with both numbers', () => {
     const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
     const text = 'validator-app (ingested-offset 66) is 1 ahead of participant (ledger-end 65)';
     expect(verdict).toHaveProperty('violations.0', expect.stringContaining(text));
   });
 
-  test('whose identities are of another participant is violated, and both are named', () => {
+  test('identities of another participant are a violation, and both are named', () => {
     const verdict = judged(
       buildAppFacts(['4', formatStoreOffset(1n)]),
       buildLedgerFacts('1'),
@@ -105,7 +105,7 @@ describe('its app', () => {
 });
 
 describe('its participant', () => {
-  test('that is empty is refused: it would start healthy', () => {
+  test('an empty participant is refused, since it would start and look healthy', () => {
     const reasons = [buildLedgerFacts(null), buildLedgerFacts('7', { lapi_parameters: buildRows() }), {}].map((facts) =>
       splice.positions.read('participant', facts),
     );

@@ -20,7 +20,7 @@ describe('a database that the config calls Tessera’s', () => {
     });
   });
 
-  test('is doubted where it holds no payload: it may be another Tessera’s', () => {
+  test('is uncertain if it has no payloads, since it may be another Tessera’s', () => {
     for (const answer of [buildRows(), buildRows({ timestamp: null })]) {
       expect(read({ encrypted_transaction: answer })).toMatchObject({
         status: 'unknown',

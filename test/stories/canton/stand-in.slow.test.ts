@@ -147,7 +147,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await backUp('bank', 'sync');
   });
 
-  test('comes back by the runbook after the sequencer’s server is lost, and leaves its readers running', async () => {
+  test('the runbook restores it after the sequencer’s server is lost, and leaves its readers running', async () => {
     await wipeServer('sequencer');
     await runOk('ledgerhold restore plan --lost sync/sequencer --identity identity.txt --out night');
     const runbook = await readFile(join(folder, 'night/runbook.md'), 'utf8');
@@ -170,7 +170,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await runOk('ledgerhold verify --all');
   });
 
-  test('does not take back an app that its participant has pruned past, or that belongs to another one', async () => {
+  test('does not restore an app that its participant has pruned past, or that belongs to another one', async () => {
     await runAndExpectNoForks();
     await runSql(
       'participant',
@@ -204,7 +204,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     );
   });
 
-  test('is called forked if its restored sequencer was started, and has passed a member that did not go back', async () => {
+  test('is reported as forked if its restored sequencer has passed a member that was not rolled back', async () => {
     await wipeServer('sequencer');
     await runSql('sequencer', 'postgres', 'CREATE ROLE canton LOGIN CREATEDB');
     await runSql('mediator', 'postgres', 'ALTER ROLE canton CREATEDB');

@@ -154,7 +154,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['runs on', 'is restarted'])(
-      'no change counts while the vault’s share is unmounted and the replica %s',
+      'no change is acknowledged while the vault’s share is unmounted and the replica %s',
       async (replica) => {
         const nas = operator.dir('nas');
         const share = operator.dir('share');
@@ -220,7 +220,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('new', 2);
     });
 
-    test('a crashed node is restored over a reinstall, goes on, is backed up again, and the old one stays out', async () => {
+    test('a crashed node is restored over a reinstall and backed up again, and the old one is locked out', async () => {
       await old.kill();
       await operator.setUp('new');
       writeFileSync(join(operator.dir('new'), 'regtest/hsm_secret'), randomBytes(32));
@@ -250,7 +250,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(restored.stdout).not.toContain('cannot know');
     });
 
-    test('after a killed plugin the restore cannot know, and who follows its steps loses no channel', async () => {
+    test('after a killed plugin the restore cannot be sure, and following its steps loses no channel', async () => {
       await payWhileStopping('killed plugin');
       const restored = await restoreOnNewMachine();
       await network.peer.stop();

@@ -303,5 +303,5 @@ export function defineStories(openDriver: OpenDriver, define: typeof test.concur
     await story(lab);
   };
   for (const [name, story] of Object.entries(STORIES)) define(name, play(story));
-  (hasTools ? define : test.skip)('the only administrator comes back by the example as written', play(followExample));
+  (hasTools ? define : test.skip)('the only administrator is restored by the example as written', play(followExample));
 }

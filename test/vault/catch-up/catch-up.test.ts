@@ -261,7 +261,7 @@ describe('an older vault', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('does not go back to the branch that it has left', async () => {
+  test('does not return to the branch that it abandoned', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);

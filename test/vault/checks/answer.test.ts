@@ -47,8 +47,8 @@ async function answer(vault: Vault, now: Date, changes: Partial<CheckedNode> = {
   return { ...(await inspector.readRecovery(node)), alarms: found.flat().flatMap(({ alarm }) => alarm ?? []) };
 }
 
-describe('the answer', () => {
-  test('counts the loss from the oldest dump of a backup', async () => {
+describe('whether a node can be restored', () => {
+  test('data loss counts from a backup’s oldest dump', async () => {
     const vault = new MemoryVault();
     const hasDump = () => [...vault.objects.keys()].some((key) => key.endsWith('.end.json'));
     const now = () => new Date(hour(0).getTime() + (hasDump() ? 60_000 : 0));
@@ -56,14 +56,14 @@ describe('the answer', () => {
     expect(await answer(vault, hour(2))).toMatchObject({ restorable: 'yes', lossSeconds: 2 * HOUR });
   });
 
-  test('is no once the backup is older than the ledger’s limit', async () => {
+  test('a backup older than the ledger’s limit cannot be restored', async () => {
     const vault = await createVault(0);
     const limit = 24 * toyProtocol.restore.maxAgeDays;
     expect(await answer(vault, hour(limit))).toMatchObject({ restorable: 'yes' });
     expect(await answer(vault, hour(limit + 1))).toMatchObject({ restorable: 'no' });
   });
 
-  test('needs a person if it is unknown, even without a finding', () => {
+  test('an unknown result needs attention, even without a finding', () => {
     const recovery = [{ node: name, restorable: 'unknown' as const, maxLossSeconds: HOUR }];
     expect(toAssessment({ now: hour(0), results: [], skipped: [], recovery }).needsAttention).toBe(true);
   });
@@ -78,12 +78,12 @@ describe('the answer', () => {
     expect(await answer({ ...forwardVault(stored), list }, hour(2))).toMatchObject(skipped);
   });
 
-  test('is no while no backup has a database of the config', async () => {
+  test('a node cannot be restored while no backup has one of its configured databases', async () => {
     const lacking = { restorable: 'no', reason: expect.stringContaining('has no added'), alarms: ['RPO_EXCEEDED'] };
     expect(await answer(await createVault(0), hour(1), { databases: ['app', 'added'] })).toMatchObject(lacking);
   });
 
-  test('is yes after a failed restore test only for a backup that has passed one', async () => {
+  test('after a failed restore test, only a backup that has passed one counts', async () => {
     const vault = await createVault(0, 1);
     await record(vault, 1, { kind: 'restore', seq: 2, failure: 'restore app: no such type' });
     const older = { backup: `${name}/1`, alarms: ['DRILL_FAILED'] };

@@ -66,7 +66,7 @@ describe('a copy of a vault', () => {
     expect(await copyMissingVaultObjects(from, to)).toEqual({ objects: 0, bytes: 0 });
   });
 
-  test('gets what came since, and back what was lost in it', async () => {
+  test('gets new files, and those that it has lost', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);
@@ -76,7 +76,7 @@ describe('a copy of a vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('leaves behind what no manifest cites, such as a run under way', async () => {
+  test('skips files that no manifest cites, such as those of a running backup', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const steps = createToySteps({ vault: from, keys }, buildToyRun('under-way', { reason: 'manual' }));
@@ -159,7 +159,7 @@ describe('a copy of a vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('has large objects copied by whoever does that, and notes what is damaged all the same', async () => {
+  test('delegates the copy of large objects, and still reports damage', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const asked: string[] = [];
@@ -180,7 +180,7 @@ describe('a copy of a vault', () => {
     expect(ofThese.filter((key) => size(key) < atLeast)).toEqual([]);
   });
 
-  test('ends with the reason of its signal', async () => {
+  test('an abort ends the copy with its reason', async () => {
     const controller = new AbortController();
     const to = new MemoryVault();
     const copying = copyMissingVaultObjects(await vaultOf(2), to, {
@@ -193,7 +193,7 @@ describe('a copy of a vault', () => {
 });
 
 describe('damage in the first vault', () => {
-  test('is named and not taken over, and everything else is', async () => {
+  test('damaged files are reported and not copied, and everything else is copied', async () => {
     const from = await vaultOf(2);
     const to = new MemoryVault();
     const [flipped = '', , lost = ''] = artifacts(from);
@@ -206,7 +206,7 @@ describe('damage in the first vault', () => {
     expect((await proof(to)).heads).toMatchObject([{ seq: 2 }]);
   });
 
-  test('of a manifest or its signature keeps that manifest out, and is mended by the next copy', async () => {
+  test('a damaged manifest or signature is not copied until it is repaired', async () => {
     const whole = await vaultOf(2);
     for (const what of [/manifests\/0+1\.json$/, /manifests\/0+2-.*\.sig$/]) {
       const from = new MemoryVault();
@@ -223,7 +223,7 @@ describe('damage in the first vault', () => {
     }
   });
 
-  test('that came after the copy leaves the copy whole', async () => {
+  test('damage after the copy leaves the copy intact', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);

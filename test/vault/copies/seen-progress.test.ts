@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { readLongestStallSeconds, recordPercentAndGetStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
-test('what was seen of a component says nothing of another whose name begins like it', async () => {
+test('one component’s progress is not confused with another’s whose name has the same prefix', async () => {
   const vault = new MemoryVault();
   const at = (minutes: number) => new Date(Date.parse('2026-11-01T00:00:00Z') + minutes * 60_000);
   const capture = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };

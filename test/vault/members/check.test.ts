@@ -29,7 +29,7 @@ function checkFixture() {
 }
 
 describe('with each delivery', () => {
-  test('a destination that nobody has looked at is checked, and then no more for a week', async () => {
+  test('an unchecked destination is checked, and then not again for a week', async () => {
     const { act, check, later } = checkFixture();
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
     await act('bank-b', { what: 'invite' });
@@ -40,7 +40,7 @@ describe('with each delivery', () => {
     expect(await check()).toEqual(['bank-a']);
   });
 
-  test('what somebody has asked for is checked until it was, whatever state it is in, and not if it has left', async () => {
+  test('a requested check is retried until it runs, in any state, unless the member has left', async () => {
     const { act, register, check, away } = checkFixture();
     await register('bank-a');
     expect(await check()).toEqual([]);
@@ -66,7 +66,7 @@ describe('with each delivery', () => {
     ]);
   });
 
-  test('one that is not reached is degraded as by a delivery that fails, and once before its next try', async () => {
+  test('an unreachable destination is degraded like a failed delivery, once per retry', async () => {
     const { join, act, check, away, later, vault } = checkFixture();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await join('bank-a');

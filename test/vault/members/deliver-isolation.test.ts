@@ -14,7 +14,7 @@ import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 
-describe('what is wrong with one chain, one member or one registration', () => {
+describe('a fault in one chain, member or registration', () => {
   test.each([
     'chain/consortium/manifests/00000002.json',
     'chain/consortium/records/slot-2-block-1-1.rlp.json',
@@ -36,7 +36,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     expect((await readMember(vault, 'bank-b'))?.value.state).toBe('active');
   });
 
-  test('a copy that finds the vault’s own bytes damaged is no fault of the member, and keeps no other chain waiting', async () => {
+  test('damage in the vault is not blamed on the member, and delays no other chain', async () => {
     const { history, second, join, run, held, storeOf, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('c'));
@@ -75,7 +75,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     expect(held('bank-a').length).toBeLessThan(shared().length);
   });
 
-  test('one that hangs keeps nobody waiting for an instant', async () => {
+  test('a hanging member delays no other', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));
@@ -115,7 +115,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     expect(arrived.slice(3)).toEqual([['bank-b', 'failed']]);
   });
 
-  test('what a destination did is no word on the one that was registered since', async () => {
+  test('a result for an old destination does not apply to a newly registered one', async () => {
     const { vault, history, join, run, storeOf, register, act, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -136,7 +136,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     await register('bank-b');
   });
 
-  test('a check of a destination is no check of the one that was registered while it was under way', async () => {
+  test('a check does not count for a destination that was registered while it ran', async () => {
     const { vault, register, registry, storeOf, act } = createDeliveryFixture();
     await register('bank-a');
     const before = (await readMember(vault, 'bank-a'))?.value as Member;
@@ -162,8 +162,8 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 });
 
-describe('what goes out', () => {
-  test('a manifest that cites what is private takes it nowhere', async () => {
+describe('what is delivered', () => {
+  test('a manifest that cites private files does not deliver them', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -185,7 +185,7 @@ describe('what goes out', () => {
     expect(held('bank-a')).not.toContain(key);
   });
 
-  test('a manifest that does not follow the one that the member has goes nowhere', async () => {
+  test('a manifest that does not follow the member’s newest is not delivered', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -199,7 +199,7 @@ describe('what goes out', () => {
     expect(held('bank-a')).not.toContain('chain/consortium/manifests/00000002.json');
   });
 
-  test('the key of a new signer is there before what it signed, also if it came under way', async () => {
+  test('a new signer’s key arrives before what it signed, even if it appeared during the delivery', async () => {
     const signer = createToySigner();
     const { history, join, run, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
@@ -237,7 +237,7 @@ describe('what goes out', () => {
   });
 });
 
-describe('what a vault may not make a delivery do', () => {
+describe('protection against a tampered vault', () => {
   const fixture = async () => {
     const made = createDeliveryFixture();
     await made.history.seal(Buffer.from('a'));
@@ -253,7 +253,7 @@ describe('what a vault may not make a delivery do', () => {
     ],
     ['a public key under the name of another', 'keys/%.pem', generateKeys().publicKey],
     ['an endorsement that is none', 'keys/%.endorsed-by-%.sig', 'secret'],
-  ])('%s goes to nobody, nor what such keys verify, and is named', async (_, name, text) => {
+  ])('%s is reported and not delivered, nor is what such keys verify', async (_, name, text) => {
     const { vault, run, storeOf, held } = await fixture();
     const key = name.replaceAll('%', 'a'.repeat(64));
     vault.objects.set(key, Buffer.from(text));
@@ -262,7 +262,7 @@ describe('what a vault may not make a delivery do', () => {
     expect(held('bank-a').filter((each) => each === key || each.startsWith('chain/'))).toEqual([]);
   });
 
-  test('a vault that was put back to an older state is no end of the history that a member has', async () => {
+  test('a rolled-back vault is not taken as the end of a member’s history', async () => {
     const { vault, history, run } = await fixture();
     const older = new Map(vault.objects);
     await history.seal(Buffer.from('b'));

@@ -43,7 +43,7 @@ function witnessFixture() {
 }
 
 describe('a member that takes no chain files', () => {
-  test('gets all else of the history, no byte of a file, and is whole', async () => {
+  test('gets the whole history except the chain files, and counts as complete', async () => {
     const { history, join, run, held, shared, receipts, status, cursor } = witnessFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
@@ -58,7 +58,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('has a manifest only behind all else that it cites', async () => {
+  test('gets a manifest only after everything else that it cites', async () => {
     const { history, join, run, putsOf, storeOf, vault } = witnessFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a', { chainFiles: false });
@@ -72,7 +72,7 @@ describe('a member that takes no chain files', () => {
     }
   });
 
-  test('and takes them from now on gets the files of all manifests, and nothing that it has', async () => {
+  test('after opting in, gets the files of all manifests, and nothing twice', async () => {
     const { history, second, join, run, putsOf, take, shared, listed, status, cursor, lacks } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(`a ${n}`), bytes(`b ${n}`));
     await second.seal(bytes('c'));
@@ -95,7 +95,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { objects: 0 } });
   });
 
-  test('and took them before keeps what it has, and gets only what it missed when it takes them again', async () => {
+  test('after opting out, keeps its files, and gets only the missed ones on opting in again', async () => {
     const { history, join, run, putsOf, take, shared, held, listed } = witnessFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -112,7 +112,7 @@ describe('a member that takes no chain files', () => {
     expect(await listed('bank-a')).toEqual(shared());
   });
 
-  test('whichever way it turns in the middle of a manifest, nothing is put there twice', async () => {
+  test('switching in the middle of a manifest delivers nothing twice', async () => {
     const { history, join, run, putsOf, take, shared, listed, lacks } = witnessFixture();
     await history.seal(...bodies('a', 30));
     await join('bank-a');
@@ -133,7 +133,7 @@ describe('a member that takes no chain files', () => {
     expect([lacks('bank-a'), putsOf('bank-a'), await listed('bank-a')]).toEqual([[], shared(), shared()]);
   });
 
-  test('keeps in mind what it has of the next manifest while it is filled with the files of those before', async () => {
+  test('remembers its progress on the next manifest while earlier files are backfilled', async () => {
     const { history, join, run, putsOf, take, shared, listed, cursor } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(...bodies(`${n}`, 2));
     await join('bank-a', { chainFiles: false });
@@ -181,7 +181,7 @@ describe('a member that takes no chain files', () => {
     expect(held('bank-b')).toContain('chain/consortium/manifests/00000003.json');
   });
 
-  test('is no laggard for what it went without: that is a backfill', async () => {
+  test('files that it had opted out of count as a backfill, not as lag', async () => {
     const { history, join, run, take, later, status } = witnessFixture();
     await join('bank-a', { chainFiles: false });
     await history.seal(bytes('a'));

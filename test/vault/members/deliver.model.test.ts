@@ -267,7 +267,7 @@ async function runOf(seed: number): Promise<Run> {
   return run;
 }
 
-describe('delivery to ten members, of which some fail at any moment', () => {
+describe('delivery to ten members, some of which fail at random', () => {
   test(`keeps its laws in ${seeds.length} seeded runs`, async () => {
     const began = performance.now();
     for (const seed of seeds) {
@@ -281,7 +281,7 @@ describe('delivery to ten members, of which some fail at any moment', () => {
     console.info(`${seeds.length} runs in ${Math.round(performance.now() - began)} ms: ${JSON.stringify(counts)}`);
   }, 2_400_000);
 
-  test('keeps them with 500 files', async () => {
+  test('keeps its guarantees with 500 files', async () => {
     const run = new Run(createSeededRandom(500));
     const { model } = run;
     // One that is slow, and was kept from it before, has hundreds of objects to catch up with.

@@ -10,7 +10,7 @@ import { VirtualTime } from '../../support/virtual-time.ts';
 const bytes = (text: string) => Buffer.from(text);
 
 describe('delivery', () => {
-  test('brings every member the same files, and a second one has nothing to do', async () => {
+  test('gives every member the same files, and a second delivery has nothing to do', async () => {
     const { vault, history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
@@ -21,7 +21,7 @@ describe('delivery', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('puts a manifest behind all that it cites, and the newer one behind the older', async () => {
+  test('delivers a manifest after everything that it cites, and manifests in order', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a');
@@ -41,7 +41,7 @@ describe('delivery', () => {
     }
   });
 
-  test('has the files of several manifests on their way at once, and each manifest still behind the one before', async () => {
+  test('sends the files of several manifests at once, and the manifests still in order', async () => {
     const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -107,7 +107,7 @@ describe('delivery', () => {
     expect(time.now() * 100).toBeLessThan(3_600_000 / 2);
   });
 
-  test('gives nothing to a member that is no backup target, keeps what it has, and sends the pause after it', async () => {
+  test('a paused member gets nothing, keeps its files, and catches up after the pause', async () => {
     const { history, register, act, run, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await register('bank-a');
@@ -126,7 +126,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test.each(['away', 'hangs'] as const)('a member that %s keeps nobody waiting', async (fault) => {
+  test.each(['away', 'hangs'] as const)('a member that %s delays no other', async (fault) => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 10; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b', 'bank-c');
@@ -144,7 +144,7 @@ describe('delivery', () => {
     expect(held('bank-b')).toEqual(shared());
   });
 
-  test('a member that fails is tried again only after a while, which grows, and recovers by itself', async () => {
+  test('a failing member is retried with growing delays, and recovers by itself', async () => {
     const { history, join, run, storeOf, later, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -162,7 +162,7 @@ describe('delivery', () => {
     expect((await readMember(vault, 'bank-a'))?.value).toMatchObject({ state: 'active', fault: null, retry: null });
   });
 
-  test('a member that has failed is tried at once when a person wants it so, and one that is suspended is not', async () => {
+  test('a failed member is retried at once on request, and a suspended one is not', async () => {
     const { history, join, run, act, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -177,7 +177,7 @@ describe('delivery', () => {
     });
   });
 
-  test('a member that refuses us is suspended until a person has looked', async () => {
+  test('a member that denies access is suspended until an operator checks it', async () => {
     const { history, join, run, storeOf, later, vault, registry } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -265,23 +265,20 @@ describe('delivery', () => {
   test.each([
     { what: 'set', environmentBackupTarget: false },
     { what: 'leave', byItself: true },
-  ] as const)(
-    'a member that is no target any more gets nothing further while a delivery is under way: %j',
-    async (off) => {
-      const { history, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
-      for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
-      await join('bank-a');
-      storeOf('bank-a').onPut = ({ key }) => {
-        later(3);
-        if (key.endsWith('00000003.json')) void act('bank-a', off);
-      };
-      expect(await run()).toMatchObject({ 'bank-a': { outcome: 'off' } });
-      expect(held('bank-a')).toContain('chain/consortium/manifests/00000003.json');
-      expect(held('bank-a').length).toBeLessThan(shared().length);
-    },
-  );
+  ] as const)('a member disabled during a delivery gets nothing further: %j', async (off) => {
+    const { history, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
+    for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
+    await join('bank-a');
+    storeOf('bank-a').onPut = ({ key }) => {
+      later(3);
+      if (key.endsWith('00000003.json')) void act('bank-a', off);
+    };
+    expect(await run()).toMatchObject({ 'bank-a': { outcome: 'off' } });
+    expect(held('bank-a')).toContain('chain/consortium/manifests/00000003.json');
+    expect(held('bank-a').length).toBeLessThan(shared().length);
+  });
 
-  test('a member that wants fewer chains while a delivery is under way gets nothing further of the others', async () => {
+  test('a member that drops chains during a delivery gets nothing further of them', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     for (let n = 0; n < 3; n++) await second.seal(bytes(String(n)));
@@ -302,7 +299,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a chain that a member no longer wants is not begun by the very object that would be next', async () => {
+  test('not even the first object of a dropped chain is delivered', async () => {
     const { history, second, join, run, held, storeOf, act, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -334,7 +331,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a chain that a member has come to want while a delivery is under way comes with the next one', async () => {
+  test('a chain added during a delivery comes with the next one', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 4; n++) await history.seal(bytes(String(n)));
     await second.seal(bytes('z'));
@@ -350,7 +347,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('nothing goes out but chain files, their documents, and what verifies them', async () => {
+  test('only chain files, their documents and their public keys are delivered', async () => {
     const { history, join, run, held, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     for (const key of [

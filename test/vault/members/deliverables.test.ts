@@ -68,8 +68,8 @@ async function taken(units: AsyncIterable<DeliveryUnit>, meanwhile = async (_seq
   return { seqs };
 }
 
-describe('the manifests behind a cursor', () => {
-  test('are read ahead while those before are on their way: as many as were found, and eight at most', async () => {
+describe('the manifests after a cursor', () => {
+  test('up to eight are read ahead while earlier ones are delivered', async () => {
     const { units, furthest } = await chainOf(30);
     const given = units();
     for (let seq = 1; seq <= 20; seq++) {
@@ -79,7 +79,7 @@ describe('the manifests behind a cursor', () => {
     }
   });
 
-  test('are given out in their order, however late the earlier ones are read', async () => {
+  test('are yielded in order, however slowly earlier ones are read', async () => {
     const { units, hooks } = await chainOf(20);
     hooks.before = async (key) => {
       const seq = parseKeyNumber(key);
@@ -88,7 +88,7 @@ describe('the manifests behind a cursor', () => {
     expect(await taken(units())).toEqual({ seqs: Array.from({ length: 20 }, (_, n) => n + 1) });
   });
 
-  test('are read by sixteen reads at once, however much they cite', async () => {
+  test('use at most sixteen concurrent reads, however much they cite', async () => {
     const { units, atOnce, hooks } = await chainOf(6, 40);
     hooks.before = settle;
     expect((await taken(units())).seqs).toHaveLength(6);
@@ -112,7 +112,7 @@ describe('the manifests behind a cursor', () => {
     ['its signature is missing', (key: string) => key.startsWith(manifestKey(6).replace('.json', '-'))],
     ['its record is missing', (key: string) => key.includes('records/slot-6-')],
     ['its agreement is missing', (key: string) => key.includes('runs/slot-6/')],
-  ])('end with damage where %s, and none behind it is given out', async (_, isLost) => {
+  ])('stop with a damage error where %s, and no later one is yielded', async (_, isLost) => {
     const { units, memory } = await chainOf(12);
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());
@@ -134,7 +134,7 @@ describe('the manifests behind a cursor', () => {
     expect(error).toMatchObject({ name: 'HistoryDamaged', message: expect.stringContaining(manifestKey(5)) });
   });
 
-  test('end with the vault’s error in its turn, and those before it are given out', async () => {
+  test('a vault error is thrown in order, after the earlier manifests were yielded', async () => {
     const { units, hooks } = await chainOf(8);
     hooks.before = async (key) => {
       if (key === manifestKey(5)) throw new VaultUnavailable('memory: is away', 'Wait.');
@@ -174,7 +174,7 @@ describe('the manifests behind a cursor', () => {
     expect(await taken(units(), () => settle().then(settle))).toEqual({ seqs: [1, 2, 3, 4, 5, 6] });
   });
 
-  test('are read no further once nobody takes them', async () => {
+  test('reading stops when the consumer does', async () => {
     const { units, hooks, calls } = await chainOf(20, 40);
     for await (const { cursor } of units()) {
       if (cursor.seq === 1) hooks.before = settle;

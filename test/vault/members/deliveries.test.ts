@@ -132,7 +132,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     expect(read).toHaveLength(7);
   });
 
-  test.each(BAD)('one %s is refused by name, and nothing counts as delivered', async (_, spoil, named) => {
+  test.each(BAD)('a receipt %s is refused, and nothing counts as delivered', async (_, spoil, named) => {
     const made = await fixture();
     const { vault, member, run, history, held } = made;
     await spoil(made);
@@ -155,7 +155,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     await expect(readDeliveredState(vault, await member())).rejects.toMatchObject({ message: named });
   });
 
-  test('a proof whose signature does not fit is refused by name', async () => {
+  test('a read-back record with a wrong signature is refused', async () => {
     const { vault, member, readBack, history, run } = await fixture();
     const bytes = vault.objects.get(getReadBackKey('bank-a', 2)) ?? new Uint8Array();
     vault.objects.set(getSignatureKey(getReadBackKey('bank-a', 2), sha256(bytes)), await createToySigner().sign(bytes));
@@ -220,7 +220,7 @@ describe('two deliveries at once', () => {
   });
 });
 
-test('what was begun of a manifest is kept in mind while another chain moves on: nothing is put or counted twice', async () => {
+test('progress on a manifest is kept while another chain advances, so nothing is delivered twice', async () => {
   const { vault, history, second, join, run, storeOf, held } = createDeliveryFixture();
   await join('bank-a');
   const puts: string[] = [];

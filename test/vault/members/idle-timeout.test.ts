@@ -26,7 +26,7 @@ afterEach(async () => {
 describe('a delivery to a store that never answers', () => {
   const healthy = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 
-  test('ends for everybody: nine are whole and not delayed, the one is degraded by name', async () => {
+  test('nine members finish without delay, and the unresponsive one is degraded', async () => {
     const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join(...healthy, 'gone');
@@ -80,7 +80,7 @@ describe('a delivery to a store that never answers', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('is not tried again while a call that was given up has not come back: at once, and by no further call', async () => {
+  test('is not retried while an abandoned call is still pending', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -114,7 +114,7 @@ describe('a delivery to a store that never answers', () => {
   });
 });
 
-describe('a destination that may be silent', () => {
+describe('a destination with an idle timeout', () => {
   const item: Deliverable = { key: 'a', size: 2, sha256: sha256(bytes('ab')), kind: 'file' };
   const made = () => {
     const time = new VirtualTime();
@@ -124,7 +124,7 @@ describe('a destination that may be silent', () => {
     return { time, store, stuck, destination: withIdleTimeout(store, { timer: time, stuck }) };
   };
 
-  test('is not blamed for bytes that we are slow to give', async () => {
+  test('is not blamed when we are slow to supply bytes', async () => {
     const { time, destination, store } = made();
     async function* slow() {
       for (const part of ['a', 'b']) {
@@ -136,7 +136,7 @@ describe('a destination that may be silent', () => {
     expect(store.objects.get('a')).toEqual(bytes('ab'));
   });
 
-  test('may take as long as it likes while it takes bytes, or puts other objects', async () => {
+  test('does not time out while it accepts bytes or stores other objects', async () => {
     const { time, destination, store } = made();
     const put = store.put.bind(store);
     store.put = async (asked, body, signal) => {
@@ -151,7 +151,7 @@ describe('a destination that may be silent', () => {
     expect(await time.drive(Promise.all(both))).toEqual([{ outcome: 'written' }, { outcome: 'written' }]);
   });
 
-  test('gets no further byte once it was given up, so that nothing is taken for whole', async () => {
+  test('gets no more bytes after a timeout, so that no object looks complete', async () => {
     const { time, destination, store, stuck } = made();
     const go = Promise.withResolvers<void>();
     let end: unknown;

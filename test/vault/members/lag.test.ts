@@ -21,7 +21,7 @@ async function createLaggingMember() {
   return { fixture, readStatus };
 }
 
-test('a member has a time left only while a delivery is running', async () => {
+test('a member shows a remaining time only while a delivery is running', async () => {
   const { fixture, readStatus } = await createLaggingMember();
   expect((await readStatus()).estimateSeconds).toBeGreaterThan(0);
   fixture.later(3600);

@@ -88,7 +88,7 @@ describe('a member’s copy', () => {
     expect(all[0]?.text).toContain(`1 object outside the layout of a vault (${key})`);
   });
 
-  test('any object that is missing, or has one bit turned over, is found', async () => {
+  test('any missing object or flipped bit is found', async () => {
     const whole = await createMemberCopy(fixture.vault);
     for (const [key, bytes] of whole.objects) {
       const gone = await createMemberCopy(fixture.vault);

@@ -5,7 +5,7 @@ import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts
 const bytes = (text: string) => Buffer.from(text);
 
 describe('the registry of members', () => {
-  test('keeps every version, with who and when, and loses none of two acts at once', async () => {
+  test('keeps every version with its author and time, and loses neither of two concurrent changes', async () => {
     const { vault, register, registry } = createDeliveryFixture();
     await register('bank-a');
     await Promise.all([

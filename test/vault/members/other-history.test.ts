@@ -23,14 +23,14 @@ async function deployedAgain(): Promise<{ readonly before: World; readonly now: 
   return { before, now };
 }
 
-describe('a place that another vault has filled', () => {
+describe('a destination that another vault has filled', () => {
   /** S3 says only that a key is taken. */
   const asBucket = (store: ReturnType<World['storeOf']>): void => {
     const put = store.put.bind(store);
     store.put = async (item, ...rest) => (store.objects.has(item.key) ? { outcome: 'there' } : put(item, ...rest));
   };
 
-  test('gets nothing, at no attempt, and is named, if we may read there', async () => {
+  test('never gets a file, and is reported, if we may read it', async () => {
     const { before, now } = await deployedAgain();
     now.storeOf('bank-a').grantsReads = true;
     asBucket(now.storeOf('bank-a'));
@@ -44,7 +44,7 @@ describe('a place that another vault has filled', () => {
     }
   });
 
-  test('gets nothing, at no attempt, if we may not read there', async () => {
+  test('never gets a file if we may not read it', async () => {
     const { before, now } = await deployedAgain();
     const store = now.storeOf('bank-a');
     asBucket(store);
@@ -87,7 +87,7 @@ describe('a place that another vault has filled', () => {
     expect(now.held('bank-b')).toEqual(now.shared());
   });
 
-  test('is ours after a first delivery that ended before its receipt', async () => {
+  test('is recognized as ours after a first delivery that ended before its receipt', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -209,7 +209,7 @@ describe('a copy that is newer than the vault', () => {
     expect(written).toEqual([]);
   });
 
-  test('is not one whose manifests lack their signatures', async () => {
+  test('a copy whose manifests lack signatures does not count as newer', async () => {
     const { now, store } = await setBack('the history');
     for (const key of store.objects.keys()) if (key.endsWith('.sig')) store.objects.delete(key);
     await now.history.seal(Buffer.from('other'));

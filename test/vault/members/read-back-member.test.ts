@@ -43,8 +43,8 @@ async function readable(files = 6) {
   };
 }
 
-describe('what was delivered is read back', () => {
-  test('each object once a week, a share of them every day, and no more than once a day', async () => {
+describe('reading back delivered files', () => {
+  test('reads each object once a week, in daily shares, at most once a day', async () => {
     const { store, week, held, readBack, later } = await readable();
     const ends = await week();
     expect([...store.keysRead].sort()).toEqual(held('bank-a'));
@@ -59,7 +59,7 @@ describe('what was delivered is read back', () => {
     expect(store.keysRead.length).toBe(held('bank-a').length + (ends[0]?.objects ?? NaN));
   });
 
-  test('in turns of bounded bytes, each of which goes on where the last one ended', async () => {
+  test('reads a limited number of bytes per run, and continues where the last one ended', async () => {
     const { store, readBack, later, held, newest } = await readable(12);
     let most = 0;
     for (let turn = 0; turn < READ_BACK_DAYS * 24; turn++) {
@@ -84,7 +84,7 @@ describe('what was delivered is read back', () => {
     expect(store.keysRead).toHaveLength(held('bank-a').length - 1);
   });
 
-  test('of a week that was slept through only once', async () => {
+  test('a missed week is caught up only once', async () => {
     const { store, readBack, later, held } = await readable();
     await readBack('bank-a');
     later(30 * DAY);
@@ -93,7 +93,7 @@ describe('what was delivered is read back', () => {
     expect([...store.keysRead].sort()).toEqual(held('bank-a'));
   });
 
-  test('and a byte that is another one is TAMPERED: the member is suspended, and its object stays as it is', async () => {
+  test('a changed byte is TAMPERED: the member is suspended, and its object is left unchanged', async () => {
     const { store, week, member, newest, readBack, act, later } = await readable();
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     const right = store.objects.get(key) as Uint8Array;
@@ -119,7 +119,7 @@ describe('what was delivered is read back', () => {
     ['longer', Buffer.from('file 0 and more')],
     ['shorter', Buffer.from('file')],
     ['empty', Buffer.alloc(0)],
-  ])('and an object that is %s is TAMPERED', async (_, bytes) => {
+  ])('an object that is %s is TAMPERED', async (_, bytes) => {
     const { store, week, member } = await readable(1);
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     store.objects.set(key, bytes);
@@ -127,7 +127,7 @@ describe('what was delivered is read back', () => {
     expect((await member()).fault?.name).toBe('TAMPERED');
   });
 
-  test('and an object without an end is not read to it', async () => {
+  test('an endless object is not read to its end', async () => {
     const { store, week, member } = await readable(1);
     store.read = async () =>
       (async function* () {
@@ -137,7 +137,7 @@ describe('what was delivered is read back', () => {
     expect((await member()).fault?.name).toBe('TAMPERED');
   });
 
-  test('and one that is gone is MISSING_AT_MEMBER, and is not put there again', async () => {
+  test('a missing object is MISSING_AT_MEMBER, and is not delivered again', async () => {
     const { store, week, member, run } = await readable();
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     store.objects.delete(key);
@@ -150,7 +150,7 @@ describe('what was delivered is read back', () => {
     expect(store.objects.has(key)).toBe(false);
   });
 
-  test('never where the member does not let us; one that takes it back is no fault, and its check says so', async () => {
+  test('never reads without permission, and a revoked permission is no fault', async () => {
     const { store, readBack, member, join, later, storeOf } = await readable();
     await join('bank-b');
     expect((await readBack('bank-b')).outcome).toBe('idle');
@@ -161,7 +161,7 @@ describe('what was delivered is read back', () => {
     expect(await member()).toMatchObject({ state: 'active', fault: null, check: { faults: [], reads: false } });
   });
 
-  test('later, where its store is away: it is degraded, and tried again by itself', async () => {
+  test('a member whose store is unreachable is degraded, and retried later', async () => {
     const { store, readBack, member, later } = await readable();
     store.fault = 'away';
     for (let n = 0; n < READ_BACK_DAYS && (await member()).state === 'active'; n++, later(DAY))
@@ -169,7 +169,7 @@ describe('what was delivered is read back', () => {
     expect(await member()).toMatchObject({ state: 'degraded', fault: { name: MemberUnavailable.name } });
   });
 
-  test('anew at another destination: proofs of the one before do not count', async () => {
+  test('starts over at a new destination, where earlier results do not count', async () => {
     const { store, readBack, joinReadable, run, newest } = await readable();
     await readBack('bank-a');
     const before = await newest();
@@ -184,7 +184,7 @@ describe('what was delivered is read back', () => {
   });
 });
 
-describe('a proof by reading', () => {
+describe('a read-back record', () => {
   test('is signed, and chained to the one before', async () => {
     const { vault, readBack, later } = await readable();
     await readBack('bank-a');
@@ -197,7 +197,7 @@ describe('a proof by reading', () => {
     }
   });
 
-  test('that was edited is refused by name', async () => {
+  test('an edited record is refused', async () => {
     const { vault, readBack, later } = await readable();
     await readBack('bank-a');
     const key = 'proofs/bank-a/00000001.json';

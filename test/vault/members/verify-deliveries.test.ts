@@ -247,7 +247,7 @@ describe('what members were given', () => {
     ]);
   });
 
-  test.each(WRONG)('%s is found by name', async (_, spoil, code, about) => {
+  test.each(WRONG)('%s is found and reported', async (_, spoil, code, about) => {
     const report = await prove(await changed(spoil));
     expect(getFindings(report).map(({ code: each, about: what }) => [each, what])).toContainEqual([code, about]);
     expect([report.status, codes(report, 'bank-b')]).toEqual(['violated', []]);
@@ -264,7 +264,7 @@ describe('what members were given', () => {
       expect(codes(await prove(await changed((all) => all.delete(key))))).toEqual(['LINK_MISSING']);
   });
 
-  test('one bit of any receipt, proof or signature of theirs makes it violated', async () => {
+  test('one flipped bit in any receipt, read-back record or signature fails verification', async () => {
     for (const [key, bytes] of fixture.vault.objects) {
       if (!/^(deliveries|proofs)\//.test(key)) continue;
       const vault = await changed((all) => {

@@ -52,7 +52,7 @@ describe('backups', () => {
     return copyAndOpen(fixture.vault, fixture.keys, 'sets');
   }
 
-  test('each is read once in each vault, and again before that is stale', async () => {
+  test('each backup is read once in each vault, and again before that result is stale', async () => {
     const { read, load } = await createBackups();
     const counts = [];
     for (const on of [1, 1, 5, 6]) counts.push((await read(on)).whole);
@@ -60,7 +60,7 @@ describe('backups', () => {
     expect(getReadAt(await load(), { seq: 1 }, 'second')).toEqual(day(6));
   });
 
-  test('a small budget gives one a day, newest first, also to several processes', async () => {
+  test('a small budget reads one backup a day, newest first, even with several processes', async () => {
     const { read, load } = await createBackups();
     for (const on of [1, 1, 2]) await read(on, { second: undefined }, { bytesPerDay: 1 });
     const evidence = await load();
@@ -85,7 +85,7 @@ describe('backups', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a file that is damaged in both stays, and is on record until it is whole', async () => {
+  test('a file damaged in both vaults stays, and is recorded until it is repaired', async () => {
     const { vault, second, read, load } = await createBackups();
     const key = findKey(vault, DUMP);
     for (const each of [vault, second]) flipBit(each, key);
@@ -120,7 +120,7 @@ describe('backups', () => {
     expect((await load()).failures).toEqual([]);
   });
 
-  test('damage is reported also if the vault takes no record', async () => {
+  test('damage is reported even if it cannot be recorded in the vault', async () => {
     const { vault, read } = await createBackups();
     flipBit(vault, findKey(vault, DUMP));
     vault.putOnce = () => Promise.reject(new VaultUnavailable('read-only', 'Mount it read-write.'));
@@ -128,7 +128,7 @@ describe('backups', () => {
     expect(report).toMatchObject({ damaged: [expect.any(String)], failure: { message: 'read-only' } });
   });
 
-  test('nothing counts as read on the word of a manifest that another key has signed', async () => {
+  test('nothing counts as read based on a manifest signed by another key', async () => {
     const { read } = await createBackups();
     expect(await read(1, { trust: new Map() })).toMatchObject({ whole: 0, damaged: [] });
   });
@@ -139,7 +139,7 @@ describe('backups', () => {
     expect(findKey(vault, /^evidence/)).toBe('');
   });
 
-  test('a backup that no pass can hold is a failure', async () => {
+  test('a backup too large for any read-back pass is a failure', async () => {
     const { read } = await createBackups();
     expect(await read(1, {}, { bytesPerPass: 1 })).toMatchObject({ whole: 0, failure: { name: 'ReadBackTooLarge' } });
   });
@@ -159,7 +159,7 @@ describe('a chain', () => {
     ['its first file', /one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/],
     ['the record of that file', /records\/one-block-0-/],
     ['the manifest of a run without a file', /manifests\/00000002\.json/],
-  ])('rot in %s is mended within a month', async (_, pattern) => {
+  ])('bit rot in %s is repaired within a month', async (_, pattern) => {
     const { vault, read, load } = await createChain();
     const before = listFiles(vault);
     await read(1);
@@ -171,7 +171,7 @@ describe('a chain', () => {
   });
 
   test.each([/one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/, /manifests\/00000002\.json/])(
-    'without a second vault, rot in %s is on record until the file is back',
+    'without a second vault, bit rot in %s is recorded until the file is repaired',
     async (pattern) => {
       const { vault, read, load } = await createChain();
       const file = findKey(vault, pattern);

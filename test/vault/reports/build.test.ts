@@ -46,7 +46,7 @@ async function expire({ vault, keys, registry }: ReportFixture, count: number): 
 }
 
 describe('a report as a whole', () => {
-  test('of a good day is met, and each row cites a manifest by its true digest', async () => {
+  test('a good day’s report is met, and each row cites a manifest by its digest', async () => {
     const fixture = await createGoodDay();
     const report = Report.parse(await fixture.report({ policy: WITH_CHAIN }));
     expect(report.result).toBe('met');
@@ -162,7 +162,7 @@ describe('the RPO', () => {
     expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
   });
 
-  test('is the one that the manifests record, whatever the config says today, until the vault records its end', async () => {
+  test('the objective comes from the manifests, not today’s config, until the vault records its end', async () => {
     const fixture = await createReportFixture();
     const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
     await fixture.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
@@ -324,7 +324,7 @@ describe('a member', () => {
     return (member = 'bank-a') => findRow(report, 'members', member);
   };
 
-  test('who got a run late, or never, was not served', async () => {
+  test('a member that got a run late or never counts as not served', async () => {
     expect((await assess((fixture) => fixture.deliver(9)))()).toMatchObject({
       result: 'not-met',
       details: ['consortium/1: late by 2 h'],

@@ -47,7 +47,7 @@ test('a signed report verifies, and any change to it is found', async () => {
   expect(await listCodes((await sealReport(report, generateKeys().signer)).files)).toEqual(['SIGNER_UNTRUSTED']);
 });
 
-test('its signature is not one of a document, and that of a document is not one of a report', async () => {
+test('a report’s signature is not valid for a document, nor the other way round', async () => {
   expect(verifySignature(fixture.keys.publicKey, files.json, files.sig)).toBe(false);
   expect(await listCodes({ sig: await fixture.keys.signer.sign(files.json) })).toEqual(['SIGNATURE_WRONG']);
 });

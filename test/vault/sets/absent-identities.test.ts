@@ -82,7 +82,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(later.sets.filter(({ keep }) => keep).map(({ set }) => set.seq)).toEqual([4]);
   });
 
-  test('is captured again after a lost answer: what was stored first counts', async () => {
+  test('after a lost response the step runs again, and the first stored result counts', async () => {
     const run = buildToyRun(slot(1), WITH_IDENTITIES);
     const steps = createToySteps({ vault, keys }, run);
     await steps.claim();

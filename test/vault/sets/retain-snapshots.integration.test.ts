@@ -94,7 +94,7 @@ async function withSets(...times: Date[]) {
 const deletions = (rds: FakeRds) => rds.log.filter(({ action }) => action.startsWith('Delete'));
 
 describe('retention of backups with RDS snapshots', () => {
-  test('deletes the snapshots of what no rule keeps, of instances and of clusters, and no others', async () => {
+  test('deletes the instance and cluster snapshots that no rule keeps, and no others', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2), at(3));
     rds.state.snapshots.set('somebody-else', [...rds.state.snapshots.values()][0] as never);
     const before = ids();
@@ -127,7 +127,7 @@ describe('retention of backups with RDS snapshots', () => {
     ]);
   });
 
-  test('killed at any deletion, and before or after it took effect, goes on at the next run', async () => {
+  test('a run killed before or after any deletion is completed by the next', async () => {
     for (const lost of [false, true]) {
       for (const nth of [1, 2]) {
         const { rds, plan, ports, ids } = await withSets(at(1), at(2));
@@ -149,7 +149,7 @@ describe('retention of backups with RDS snapshots', () => {
     }
   });
 
-  test('leaves one that RDS will not delete now, with its reference, to the next run', async () => {
+  test('a snapshot that RDS will not delete now is left, with its reference, to the next run', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2));
     rds.onCall(({ action }) =>
       action === 'DeleteDBSnapshot' ? { code: 'InvalidDBSnapshotState', status: 400 } : undefined,
@@ -204,7 +204,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect((await kept())?.keep).toBe(false);
   });
 
-  test('deletes nothing on half a list', async () => {
+  test('deletes nothing based on an incomplete listing', async () => {
     const { rds, plan } = await withSets(at(1), at(2));
     rds.onCall(({ action }) =>
       action === 'DescribeDBClusterSnapshots' ? { code: 'AccessDenied', status: 403 } : undefined,

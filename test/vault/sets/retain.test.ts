@@ -60,7 +60,7 @@ describe('retention of a node', () => {
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);
   });
 
-  test('ends no hold by a clock that has jumped ahead, until a week of backups bears it out', async () => {
+  test('a clock that jumps ahead ends no hold until a week of backups confirms it', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
     const isKeptOn = async (day: number) => (await planRetention(question(vault, 1, at(day, 0)))).sets.at(-1)?.keep;
@@ -105,7 +105,7 @@ describe('retention of a node', () => {
     expect([...vault.objects.keys()]).toEqual(before);
   });
 
-  test('that was cut off goes on where it stopped', async () => {
+  test('an interrupted run continues where it stopped', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const plan = await planRetention(question(vault, 1));
     const dying = { remove: () => Promise.reject(new Error('killed')), sweepUnfinished: async () => 0 };
@@ -123,7 +123,7 @@ describe('retention of a node', () => {
     expect((await applyRetention(await planRetention(question(vault, 2)), ports(vault))).bytes).toBe(0);
   });
 
-  test('never passes damage off as expiry', async () => {
+  test('never treats damage as expiry', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const lost = [...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '';
     await vault.remove(lost);
@@ -140,7 +140,7 @@ describe('retention of a node', () => {
     expect((await planRetention(question(vault, 1))).sets.every(({ keep }) => keep)).toBe(true);
   });
 
-  test('deletes nothing on the word of a manifest that nobody trusted has signed', async () => {
+  test('deletes nothing based on a manifest without a trusted signature', async () => {
     const vault = await vaultWith(at(1, 0));
     await runToyBackup({ vault, keys: generateKeys(), now: () => at(1, 4) }, 'forged', { reason: 'manual' });
     const plan = await planRetention(question(vault, 1));
@@ -185,7 +185,7 @@ describe('retention of a node', () => {
     await expect(planRetention(question(vault, 1))).rejects.toThrow(RetentionRefused);
   });
 
-  test('sweeps what an attempt left behind a day ago, and keeps its receipts', async () => {
+  test('removes a failed attempt’s files after a day, and keeps its receipts', async () => {
     const vault = await vaultWith(at(1, 0));
     const steps = createToySteps({ vault, keys, now: () => at(2, 0) }, buildToyRun('broken-off', { reason: 'manual' }));
     await steps.claim();

@@ -73,7 +73,7 @@ describe('a slot', () => {
     expect(await setsIn(vault)).toHaveLength(1);
   });
 
-  test('whose holder died is taken over at once with the next fence, and the dead one stops at its next effect', async () => {
+  test('a dead holder’s run is taken over at once, and the old holder stops at its next write', async () => {
     const vault = new MemoryVault();
     const dead = createToySteps({ vault, keys }, buildToyRun(SLOT));
     expect(await dead.claim('dead')).toMatchObject({ outcome: 'taken', fence: 1 });
@@ -118,7 +118,7 @@ describe('a slot', () => {
     }
   });
 
-  test('with a live lease is not taken; with an expired one it is', async () => {
+  test('a run is not taken over while its lease is valid, but is once it has expired', async () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
     const fixture = { vault, keys, now: () => now };
@@ -128,7 +128,7 @@ describe('a slot', () => {
     expect(await createToySteps(fixture, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'taken', fence: 2 });
   });
 
-  test('keeps its lease while effects go on', async () => {
+  test('a run keeps its lease while it keeps writing', async () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
     const steps = createToySteps({ vault, keys, now: () => now }, buildToyRun(SLOT));
@@ -173,7 +173,7 @@ describe('a slot', () => {
   });
 });
 
-describe('the guard', () => {
+describe('the order check', () => {
   const claimed = async () => {
     const steps = createToySteps({ vault: new MemoryVault(), keys }, buildToyRun(SLOT));
     await steps.claim();
@@ -183,12 +183,12 @@ describe('the guard', () => {
     return { steps, ticket, components: buildToyRun(SLOT).components };
   };
 
-  test('refuses to start a capture whose predecessor has not ended, even if the workflow asks for it', async () => {
+  test('refuses to start a component before its predecessor has ended, even if the workflow asks', async () => {
     const { steps, ...asked } = await claimed();
     await expect(startCapture(asked, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
   });
 
-  test('is not talked out of it by a list that leaves the predecessor out', async () => {
+  test('still refuses if the given list omits the predecessor', async () => {
     const { steps, ticket, components } = await claimed();
     const alone = { ticket, components: components.filter(({ component }) => component === 'ledger') };
     await expect(startCapture(alone, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });

@@ -133,7 +133,7 @@ describe('the verdict', () => {
     ],
   ) => evaluateInvariants({ laws: [law, second], sameIdentity: [], readings, order }).status;
 
-  test('of a law that binds a snapshot follows from the order, and is unknown without it', () => {
+  test('an invariant on a snapshot is judged by the backup order, and is unknown without it', () => {
     for (const readings of [
       [snapshot('app'), snapshot('ledger')],
       [dump('app', 'seen', 9), snapshot('ledger')],
@@ -145,7 +145,7 @@ describe('the verdict', () => {
     }
   });
 
-  test('of two dumps is made of what they say, also beside a snapshot', () => {
+  test('two dumps are judged by their positions, even next to a snapshot', () => {
     expect(verdict([dump('app', 'seen', 9), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('violated');
     expect(verdict([dump('app', 'seen', 8), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('proven');
     const unread = { component: 'app', role: 'app', reading: { status: 'unknown', reason: 'a schema' } as const };

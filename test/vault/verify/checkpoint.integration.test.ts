@@ -89,7 +89,7 @@ describe('with a checkpoint', () => {
     expect([...old, ...now].filter((key) => read.has(key))).toEqual(now);
   });
 
-  test('whatever is missing or has changed is found as without', async () => {
+  test('anything missing or changed is found just as without a checkpoint', async () => {
     const kinds = Map.groupBy(vault.objects.keys(), (key) => key.replaceAll(/[0-9a-f]{64}|\d+|bank-./g, '#'));
     expect(kinds.size).toBeGreaterThan(10);
     for (const [first = '', ...more] of kinds.values()) {

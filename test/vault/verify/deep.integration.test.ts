@@ -76,7 +76,7 @@ describe('verify --deep', () => {
 });
 
 describe('the verdict that a manifest states', () => {
-  test('may be in other words than ours, and may not be another', async () => {
+  test('may be worded differently, but must match the computed verdict', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     const manifest = await readManifest(vault, 'toy-1', 1);
     if (manifest?.value.verdict.status !== 'unknown') throw new Error('the toy is unknown');

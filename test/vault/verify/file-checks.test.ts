@@ -31,7 +31,7 @@ test('a whole file and a cut one are reported; a key that the operator has not g
   expect(await readThrough((bytes) => [bytes.subarray(0, 200_000)])).toEqual(['damaged']);
 });
 
-test.each([0, 50, 200_000])('a connection that breaks after %d bytes is no damage', async (count) => {
+test.each([0, 50, 200_000])('a connection that breaks after %d bytes is not reported as damage', async (count) => {
   const outcomes = await readThrough(function* (bytes) {
     yield bytes.subarray(0, count);
     throw new VaultUnavailable('the connection was reset', 'Run again.');

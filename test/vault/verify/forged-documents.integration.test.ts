@@ -284,7 +284,7 @@ const UNSIGNED: readonly (readonly [what: string, key: string, value: object, co
   ['a history number 0', `chain/${CHAIN_NODE}/manifests/00000000.json`, {}, ['MANIFEST_FOREIGN']],
 ];
 
-test.each(UNSIGNED)('what nobody signs is read: %s', async (_, key, value, expected) => {
+test.each(UNSIGNED)('unsigned files are checked too: %s', async (_, key, value, expected) => {
   const report = await prove(await changed((objects) => objects.set(key, toCanonicalBytes(value))));
   expect(codes(report)).toEqual(expected);
 });
@@ -304,7 +304,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(warnings).toEqual([expect.stringContaining('seals are not checked')]);
   });
 
-  test.each(OF_A_CHAIN)('shows in the vault and at a member: %s', async (_, tell, code) => {
+  test.each(OF_A_CHAIN)('a forgery is found in the vault and at a member: %s', async (_, tell, code) => {
     const vault = await changed(tell);
     for (const place of [vault, await createMemberCopy(vault)]) {
       const report = await prove(place);
@@ -312,7 +312,7 @@ describe('documents signed by someone who has the signing key', () => {
     }
   });
 
-  test.each(OF_SETS)('shows in the vault: %s', async (_, tell, code) => {
+  test.each(OF_SETS)('a forgery is found in the vault: %s', async (_, tell, code) => {
     const report = await prove(await changed(tell));
     expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
   });
@@ -408,16 +408,19 @@ describe('the record of a restore', () => {
     expect(await restored(change)).toEqual(expected);
   });
 
-  test('by a stranger is found, also with a checkpoint', async () => {
+  test('a record signed by an unknown key is found, also with a checkpoint', async () => {
     expect(await restored({}, generateKeys().signer)).toEqual(['SIGNATURE_WRONG']);
   });
 });
 
-test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])('a stray far behind the manifests of %s is one gap', async (log) => {
-  const vault = await changed((objects) => objects.set(`${log}/manifests/99999999.json`, Buffer.of()));
-  const report = await prove(vault);
-  expect([report.status, codes(report)]).toEqual(['violated', ['MANIFEST_MISSING', 'DOCUMENT_DAMAGED']]);
-});
+test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
+  'a stray file far beyond the manifests of %s is reported as one gap',
+  async (log) => {
+    const vault = await changed((objects) => objects.set(`${log}/manifests/99999999.json`, Buffer.of()));
+    const report = await prove(vault);
+    expect([report.status, codes(report)]).toEqual(['violated', ['MANIFEST_MISSING', 'DOCUMENT_DAMAGED']]);
+  },
+);
 
 describe('a vault of a newer format', () => {
   test('is unknown as a whole if its layout is not version 1', async () => {

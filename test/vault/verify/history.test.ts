@@ -49,7 +49,7 @@ describe('the history of a chain', () => {
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
   });
 
-  test('one bit of any object but leases makes it violated', async () => {
+  test('one flipped bit in any object except leases fails verification', async () => {
     for (const [key, bytes] of fixture.vault.objects) {
       const at = Math.floor(bytes.length / 2);
       const vault = changed((objects) => {
@@ -61,7 +61,7 @@ describe('the history of a chain', () => {
     }
   });
 
-  test('any object but a lease that is missing shows', async () => {
+  test('any missing object except a lease is found', async () => {
     for (const key of fixture.vault.objects.keys()) {
       // The newest lease may be gone: leases prove nothing.
       if (key.startsWith('leases/')) continue;
@@ -74,7 +74,7 @@ describe('the history of a chain', () => {
   test.each([
     ['two files', '.rlp', 'BYTES_CHANGED'],
     ['two records', '.rlp.json', 'RECORD_CHANGED'],
-  ])('%s that were swapped show', async (_, ending, code) => {
+  ])('swapped %s are found', async (_, ending, code) => {
     const vault = changed((objects) => {
       const [one = '', other = ''] = [...objects.keys()].filter((key) => key.endsWith(ending));
       const bytes = objects.get(one) ?? new Uint8Array();
@@ -84,7 +84,7 @@ describe('the history of a chain', () => {
     expect(codes(await prove(vault)).some((each) => [code, 'ARTIFACT_CUT'].includes(each))).toBe(true);
   });
 
-  test('a tail that was removed shows against the head that was known', async () => {
+  test('a removed tail is found by comparing with the known head', async () => {
     const { heads } = await prove(fixture.vault);
     const vault = changed((objects) => {
       for (const key of objects.keys()) if (key.includes('/00000003')) objects.delete(key);
@@ -135,7 +135,7 @@ describe('the history of a chain', () => {
     expect(names.at(-1)).toBe('one-block-4-7.rlp');
   });
 
-  test('is held to its line of blocks even against who has the key', async () => {
+  test('a break in the blocks is found even if it is signed with the real key', async () => {
     // What stands: one-block-0-3, two-block-4-7, two-block-8-11.
     const middle = await record('two-block-4-7');
     expect(await sealed(() => ({ orphaned: [middle] }))).toContain('HISTORY_GAP');
@@ -176,6 +176,6 @@ async function waits(runs: number): Promise<number> {
   return (performance.now() - began) / answerMs;
 }
 
-test('a vault that is far away is asked side by side: not once more for each object of each run', async () => {
+test('a remote vault is read in parallel, without a round trip per object', async () => {
   expect(await waits(30)).toBeLessThan(45);
 });

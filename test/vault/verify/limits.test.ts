@@ -45,11 +45,11 @@ test('verify says that it does not read the changes of a Core Lightning node', a
   expect((await limits({ vault })).skipped).toContain('LIGHTNING');
 });
 
-test('verify says what is only claimed', async () => {
+test('verify says what it could not check itself', async () => {
   expect((await limits()).claimed).toEqual(['DATES', 'CONTENTS', 'NOTES', 'ACTS', 'VALIDATORS', 'RUNS']);
 });
 
-test('the snapshot of a volume is only claimed', async () => {
+test('a volume snapshot is reported as not checked', async () => {
   const vault = TimedVault.of(fixture.vault);
   await forgeDocument<Manifest>(vault.objects, fixture.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
     facts: { ...facts, [`app.${VOLUME_FACT}`]: 'eu-west-1/snap-1' },

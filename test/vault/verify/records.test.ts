@@ -9,7 +9,7 @@ const DUMP = 'ledgers/splice/data-snapshots/v/1.dump';
 const RECORD = 'ledgers/splice/data-snapshots/v/1.json';
 const SEEN = 'ledgers/canton/rotations/v/slot.json';
 
-describe('verify reads what a ledger’s own commands keep', () => {
+describe('verify reads the records of a ledger’s own commands', () => {
   let fixture: CommandFixture;
   beforeAll(async () => {
     fixture = await createCommandFixture('splice');
@@ -66,12 +66,12 @@ describe('verify reads what a ledger’s own commands keep', () => {
     return stored;
   };
 
-  test('and finds nothing wrong with what nobody has changed', async () => {
+  test('unchanged records pass', async () => {
     expect(await codes()).toEqual([]);
     expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY', 'NO_PUBLIC_KEY']);
   });
 
-  test('or says that it has not read the states', async () => {
+  test('verify says so if it has not read the snapshots', async () => {
     expect((await prove()).skipped).toEqual([]);
     expect((await prove({ newest: true })).skipped).toMatchObject([{ code: 'RECORDS' }]);
   });
@@ -97,7 +97,7 @@ describe('verify reads what a ledger’s own commands keep', () => {
     ['a record under a later time', () => move(RECORD.slice(0, -5), RECORD.replace('1.json', '2')), 'LINK_FOREIGN'],
     ['keys that were changed', edit(SEEN, { keys: { participant: ['1220'] } }), 'SIGNATURE_MISSING'],
     ['keys under another slot', () => move(SEEN.slice(0, -5), SEEN.replace('slot.json', 'other')), 'LINK_FOREIGN'],
-  ])('and finds %s', async (_, harm, code) => {
+  ])('verify finds %s', async (_, harm, code) => {
     harm();
     expect(await codes()).toContain(code);
   });

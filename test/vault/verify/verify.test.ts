@@ -134,7 +134,7 @@ describe('verify', () => {
     expect(codes(report)).toEqual(expect.arrayContaining(['ORDER_VIOLATED', 'VERDICT_WRONG']));
   });
 
-  test('positions that break the law are a violation, whatever the receipts say of the order', async () => {
+  test('positions that violate an invariant fail, whatever order the receipts claim', async () => {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     const forked = { app: buildReading('app', 'seen', 8), ledger: buildReading('ledger', 'end', 7) };
     await runToyBackup({ ...fixture, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
@@ -143,7 +143,7 @@ describe('verify', () => {
     expect(codes(report)).toContain('POSITIONS_VIOLATED');
   });
 
-  test('structure alone does not see changed bytes, and says so by being asked for structure', async () => {
+  test('a structure-only check does not detect changed bytes', async () => {
     const { vault, keys } = await threeSets();
     const [key] = [...vault.objects.keys()].filter((each) => each.endsWith('app.bin'));
     const body = vault.objects.get(key ?? '') ?? new Uint8Array();

@@ -57,7 +57,7 @@ const EVERY_FORM: Input[] = [
 ];
 const CANCUN: Input[] = [0, 131_072, zeros(32, 2)];
 
-describe('a block that is put together from its JSON', () => {
+describe('a block rebuilt from its JSON', () => {
   test.each<[string, ToyBlock]>([
     ['without anything in it', {}],
     ['with a transaction of every type', { transactions: EVERY_FORM }],

@@ -40,7 +40,7 @@ describe('Keccak-256', () => {
     );
   });
 
-  test('gives answers that later calls leave alone', () => {
+  test('a returned hash is not overwritten by later calls', () => {
     const first = keccak(Uint8Array.of(1));
     const copy = Uint8Array.from(first);
     keccak(Uint8Array.of(2));

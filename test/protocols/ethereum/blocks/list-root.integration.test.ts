@@ -34,7 +34,7 @@ const one = fc.oneof(
 );
 
 describe('the root of a list', () => {
-  test('is what EthereumJS’s trie says, for items of any size', async () => {
+  test('matches EthereumJS’s trie, for items of any size', async () => {
     const items = fc.array(one, { maxLength: 40, size: 'max' });
     await fc.assert(
       fc.asyncProperty(items, async (list) => expect(ourRoot(list)).toEqual(await computeReferenceListRoot(list))),
@@ -42,7 +42,7 @@ describe('the root of a list', () => {
     );
   });
 
-  test.each([0, 1, 2, 16, 17, 127, 128, 129, 255, 256, 257, 300, 4200])('is so for %i items', async (count) => {
+  test.each([0, 1, 2, 16, 17, 127, 128, 129, 255, 256, 257, 300, 4200])('matches for %i items', async (count) => {
     const list = Array.from({ length: count }, (_, n) => Uint8Array.of(2, n & 255, n >> 8, 1, 2, 3, 4));
     expect(Buffer.from(ourRoot(list))).toEqual(Buffer.from(await computeReferenceListRoot(list)));
   });

@@ -81,7 +81,7 @@ describe('an archive with a record that era1 and ere do not have', () => {
     ],
     ['and nothing else', () => Buffer.concat([version, Buffer.alloc(4000, 0x5c)]), 'type 0x5c5c with 0x5c5c in its'],
     ['and the blocks of another form', () => ofOtherHeaders(archive('.era1').bytes), 'a record of type 0x0301'],
-  ])('%s is of another form', async (_where, make, text) => {
+  ])('%s is reported as another format', async (_where, make, text) => {
     const verified = verify('a.era1', make());
     await expect(verified).rejects.toThrow(OtherForm);
     await expect(verified).rejects.toThrow(text);
@@ -137,7 +137,7 @@ describe('a tar archive', () => {
     ]);
   });
 
-  test('with a list of checksums is held against it', async () => {
+  test('an archive is checked against its checksum list', async () => {
     const [, second, first] = two() as [TarEntry, TarEntry, TarEntry];
     const sums = [first, second].map(({ bytes }) => `0x${sha256(bytes)}`);
     const list = (lines: readonly string[]): TarEntry => ({
@@ -155,7 +155,7 @@ describe('a tar archive', () => {
     );
   });
 
-  test('of the system is read, with long names', async () => {
+  test('an archive from the system’s tar is read, with long names', async () => {
     const name = `${'long-'.repeat(40)}.rlp`;
     writeFileSync(join(folder, name), blocks(0, 6));
     for (const format of ['gnu', 'pax', 'ustar']) {
@@ -186,7 +186,7 @@ describe('a tar archive', () => {
     await expect(refused).rejects.toThrow(text);
   });
 
-  test('that is cut, or has bytes between or behind its files, is damaged', async () => {
+  test('a truncated archive, or one with extra bytes, is damaged', async () => {
     const whole = writeTar(two());
     const padding = Buffer.from(whole);
     padding[whole.length - 1025] = 1;

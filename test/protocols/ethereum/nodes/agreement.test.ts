@@ -49,13 +49,13 @@ describe('agreement', () => {
     ]);
   });
 
-  test('takes what the chain calls final, and never more than was asked for', async () => {
+  test('uses the chain’s final block, and never goes beyond the requested one', async () => {
     const final = { ...node('m', 100), fetchFinalized: async () => 64 };
     expect((await findHighestAgreedBlock(0, 1e9, asked(final, [node('a', 100)]))).end.number).toBe(64);
     expect((await findHighestAgreedBlock(0, 10, asked(final, [node('a', 100)]))).end.number).toBe(10);
   });
 
-  test('walks back to the highest block that all have alike, and names who differs above it', async () => {
+  test('goes back to the highest block that all nodes share, and names those that differ', async () => {
     const validators = [node('a', 10_000), node('b', 10_000, 5_001, 7), node('c', 9_990)];
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 10_000), validators));
     expect(evidence.end.number).toBe(5_000);
@@ -69,7 +69,7 @@ describe('agreement', () => {
     expect(evidence.rounds).toBeLessThanOrEqual(40);
   });
 
-  test('a validator that is silent, down or of another chain stalls it at once, and is named', async () => {
+  test('a validator that is silent, down or on another chain stalls it at once, and is reported', async () => {
     for (const [odd, words] of [
       [silent('quiet'), 'quiet no answer within 50 ms'],
       [failing('broken'), 'broken NodeUnavailable'],
@@ -83,7 +83,7 @@ describe('agreement', () => {
     }
   });
 
-  test('where some may be missing, the others agree, and the evidence says who was not among them', async () => {
+  test('if some validators may be missing, the others agree, and the missing ones are recorded', async () => {
     const validators = [node('a', 100), node('b', 100), silent('quiet'), node('stranger', 100, 0, 9)];
     const { end, answers } = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), validators, { rule: 2 }));
     expect(end.number).toBe(100);
@@ -103,7 +103,7 @@ describe('agreement', () => {
     });
   });
 
-  test('for all heights and forks the end is the highest block that as many as the rule says have alike', async () => {
+  test('for any heights and forks, the end is the highest block that enough nodes share', async () => {
     const validator = fc.record({
       head: fc.integer({ min: 0, max: 3_000 }),
       splits: fc.integer({ min: 1, max: 3_000 }),

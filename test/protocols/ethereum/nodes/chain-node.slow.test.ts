@@ -36,13 +36,13 @@ const batches = ({ fake }: ObservedNode) =>
     .map((calls) => ({ method: calls[0]?.method ?? '', size: calls.length }))
     .filter(({ method, size }) => size > 1 && method !== 'web3_clientVersion');
 
-describe('blocks of a node', () => {
+describe('reading blocks from a node', () => {
   test.each<[Dialect, Client, string]>([
     ['geth', 'geth', 'debug_getRawBlock'],
     ['quorum', 'quorum', 'debug_getBlockRlp'],
     ['besu', 'besu', 'debug_getRawBlock'],
     ['json-only', 'geth', 'eth_getBlockByNumber'],
-  ])('of %s come whole and in order', async (dialect, client, method) => {
+  ])('blocks of %s arrive complete and in order', async (dialect, client, method) => {
     await using watched = await fixture({ dialect }, { client });
     expect(await read(watched)).toBe(COUNT);
     expect(new Set(batches(watched).map((batch) => batch.method))).toEqual(new Set([method]));
@@ -52,7 +52,7 @@ describe('blocks of a node', () => {
   test.each<[string, Dialect, string, Client]>([
     ['a client that calls itself nothing known', 'quorum', 'something/v1', 'besu'],
     ['an old geth, which has the older method alone', 'quorum', 'Geth/v1.10.26-stable/linux-amd64/go1.18', 'geth'],
-  ])('come from %s in the way that it knows', async (_, dialect, version, client) => {
+  ])('blocks are read from %s by the method that it supports', async (_, dialect, version, client) => {
     await using watched = await fixture({ dialect, version }, { client });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
@@ -91,7 +91,7 @@ describe('blocks of a node', () => {
     expect(await read(watched, 5, 4)).toBe(0);
   });
 
-  test('are asked for in batches that grow to a hundred and no further', async () => {
+  test('batches grow to at most a hundred blocks', async () => {
     const long = await buildToyChain(Array.from({ length: 1000 }, () => ({})));
     await using watched = await startObservedNode({ blocks: long.blocks });
     let blocks = 0;
@@ -102,7 +102,7 @@ describe('blocks of a node', () => {
     expect(Math.max(...sizes)).toBe(100);
   });
 
-  test('that are large are asked for in few at once, and hardly more than the budget comes', async () => {
+  test('large blocks are requested in small batches, close to the byte budget', async () => {
     const large = { more: [new Uint8Array(1 << 20)] };
     const long = await buildToyChain([
       ...Array.from({ length: 8 }, () => ({})),
@@ -137,7 +137,7 @@ describe('blocks of a node', () => {
     expect(await read(watched)).toBe(COUNT);
   });
 
-  test('are seldom asked for together again where that is always refused', async () => {
+  test('batches are rarely tried again if the node always refuses them', async () => {
     await using watched = await fixture({ limits: { items: 1, itemsStatus: 500 } });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched).length).toBeLessThan(25);
@@ -159,7 +159,7 @@ describe('blocks of a node', () => {
     return { state, node: openChainNode({ ...settings, http, pause: async () => {}, random: () => 0 }) };
   }
 
-  test('are never more than two requests at once, however slowly they are read', async () => {
+  test('at most two requests run at once, however slow the reader is', async () => {
     await using watched = await fixture();
     const { node, state } = seen(watched);
     let blocks = 0;
@@ -167,7 +167,7 @@ describe('blocks of a node', () => {
     expect({ blocks, most: state.most }).toEqual({ blocks: COUNT, most: 2 });
   });
 
-  test('that nobody reads on with are not asked for any more, and what is on its way is left', async () => {
+  test('requests stop when the reader does', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     const { node, state } = seen(watched);
     watched.fake.onRequest((before) => (before === 3 ? watched.fake.plan('silence') : undefined));
@@ -176,7 +176,7 @@ describe('blocks of a node', () => {
     expect(state.signals.length).toBeLessThan(6);
   });
 
-  test('end with the caller’s own reason when the caller gives up', async () => {
+  test('an abort ends the read with the caller’s reason', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     await read(watched, 0, 0);
     watched.fake.plan('silence', 'silence');
@@ -190,7 +190,7 @@ describe('blocks of a node', () => {
   });
 });
 
-describe('a node that is not as it should be', () => {
+describe('a faulty node', () => {
   const OTHER = 40;
   test.each<[string, BlockFault, string]>([
     ['HistoryPruned', 'pruned', 'node-1 has deleted block 70: it does not keep such old blocks'],
@@ -246,7 +246,7 @@ describe('a node that is not as it should be', () => {
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'BlockNotRebuilt' });
   });
 
-  test('is not quoted with the key that it echoes', async () => {
+  test('an API key that the node echoes is not printed', async () => {
     await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: `invalid key ${SECRET_PATH.slice(0, 12)}` } });
     const error = await captureRejection(watched.node.fetchHead());
@@ -272,7 +272,7 @@ describe('a node that is not as it should be', () => {
     ['NodeRefused', { error: { code: -32000, message: 'no' } }],
     ['RpcRefused', { status: 403 }],
     ['EncodedBody', 'gzip bomb'],
-  ])('ends with %s at once, since nothing of that heals', async (name, fault) => {
+  ])('fails with %s at once, since a retry cannot help', async (name, fault) => {
     await using watched = await fixture();
     watched.fake.plan(fault);
     expect(await captureRejection(watched.node.fetchHead())).toMatchObject({ name });
@@ -280,15 +280,15 @@ describe('a node that is not as it should be', () => {
   });
 });
 
-describe('what a node says of its chain', () => {
-  test('is its head', async () => {
+describe('querying a node’s chain', () => {
+  test('returns its head', async () => {
     await using watched = await fixture();
     expect(await watched.node.fetchHead()).toBe(LAST);
     watched.fake.setHead(0);
     expect(await watched.node.fetchHead()).toBe(0);
   });
 
-  test.each<Dialect>(['geth', 'besu'])('is its last final block, and of %s that there is none', async (dialect) => {
+  test.each<Dialect>(['geth', 'besu'])('returns its last final block, and none for %s', async (dialect) => {
     await using watched = await fixture({ dialect });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
     watched.fake.setFinalized(0);
@@ -297,12 +297,12 @@ describe('what a node says of its chain', () => {
     expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
-  test('is no final block where it does not know the word', async () => {
+  test('has no final block if the node does not know the `finalized` tag', async () => {
     await using watched = await fixture({ dialect: 'quorum' });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('is no final block where -32603 is all that it says to that word alone', async () => {
+  test('has no final block if only the `finalized` tag gives error -32603', async () => {
     await using watched = await fixture();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
@@ -318,7 +318,7 @@ describe('what a node says of its chain', () => {
     ]);
   });
 
-  test('is no final block where the word is called invalid', async () => {
+  test('has no final block if the node calls the tag invalid', async () => {
     await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
@@ -334,7 +334,7 @@ describe('what a node says of its chain', () => {
     expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
-  test('is the hashes of blocks in the order asked, and none of a block that it has not', async () => {
+  test('returns block hashes in the requested order, and none for a missing block', async () => {
     await using watched = await fixture();
     watched.fake.plan({ answers: 'reversed' });
     expect(await watched.node.fetchHashes([LAST, 0, 5, COUNT])).toEqual([
@@ -347,7 +347,7 @@ describe('what a node says of its chain', () => {
     expect(await watched.node.fetchHashes([])).toEqual([]);
   });
 
-  test('is no hash of another block', async () => {
+  test('never returns another block’s hash', async () => {
     await using watched = await fixture();
     watched.fake.spoil(7, { bytes: chain.blocks[8] ?? new Uint8Array() });
     expect(await captureRejection(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });

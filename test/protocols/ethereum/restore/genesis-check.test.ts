@@ -66,7 +66,7 @@ describeWithRecordings('the genesis of a recorded network', () => {
     ['qbft', 'chain-node0.rlp', 'ibft'],
     ['ibft', 'chain-node0.rlp', 'raft'],
     ['raft', 'chain.rlp', 'qbft'],
-  ])('%s makes its block 0, accounts included, and that of another does not', async (name, chain, other) => {
+  ])('%s reproduces block 0, accounts included, and another network’s genesis does not', async (name, chain, other) => {
     const bytes = readFileSync(getRecordingPath(`private-chains/${name}/${chain}`));
     for await (const block of splitBlocks([bytes] as unknown as AsyncIterable<Uint8Array>)) {
       expect(findGenesisDifferences(json(name), block, keccak)).toEqual([]);

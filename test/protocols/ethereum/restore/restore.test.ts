@@ -129,7 +129,7 @@ describe('the genesis to import with', () => {
     ['Clique', { config: { chainId: 1, clique: { period: 1 } } }],
     ['what has a period already', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
     ['what is no genesis', ['nothing']],
-  ])('%s comes back as it was', (_name, genesis) => {
+  ])('%s is left unchanged', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });
 });
@@ -137,7 +137,7 @@ describe('the genesis to import with', () => {
 describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
-  test('gets the genesis that it was really restored with, but for what has the same meaning left out', () => {
+  test('gets the genesis that it was really restored with, apart from equivalent settings', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,

@@ -38,7 +38,7 @@ describe('the rules that a genesis lacks', () => {
     ['an engine from a transition', { qbft: null, transitions: [{ block: 0, algorithm: 'QBFT' }] }, {}],
     ['Besu’s older name of a fork', { constantinopleFixBlock: 4 }, { petersburgBlock: 4 }],
     ['Besu’s defaults for Clique', { clique: {} }, { clique: { epochLength: 30_000, blockPeriodSeconds: 15 } }],
-  ])('are none where the node only reports %s', (_, file, live) => {
+  ])('no rule is missing if the node only reports %s', (_, file, live) => {
     expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([]);
   });
 
@@ -60,7 +60,7 @@ describe('the rules that a genesis lacks', () => {
   });
 });
 
-describe('the way into GoQuorum', () => {
+describe('the import method for GoQuorum', () => {
   test.each([
     [{ qbft: { ...qbft, validatorContractAddress: SOMEBODY } }, 'a contract names'],
     [{ qbft, transitions: [{ block: 9, validatorcontractaddress: SOMEBODY }] }, 'a contract names'],
@@ -68,7 +68,7 @@ describe('the way into GoQuorum', () => {
     [{ transitions: [{ block: 0, algorithm: 'qbft' }] }, 'only a transition names the consensus'],
     [{ istanbul: { testQBFTBlock: 9 } }, 'no block period'],
     [{ istanbul: {}, transitions: [{ block: 9, '2FPlus1Enabled': true }] }, 'no block period'],
-  ])('of %j is a running node', (config, why) => {
+  ])('%j is imported into a running node', (config, why) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'running', why: expect.stringContaining(why) });
     expect(chooseImportMethod('besu', { config })).toEqual({ kind: 'offline' });
     expect(isQuorumWithoutConsensusEngine('quorum', { config })).toBe(false);
@@ -86,7 +86,7 @@ describe('the way into GoQuorum', () => {
     ]).toEqual([raft, false]);
   });
 
-  test('of a genesis without a block period is the import with the shortest one', () => {
+  test('a genesis without a block period is imported with the shortest one', () => {
     expect(chooseImportMethod('quorum', { nonce: '0x0', config: { qbft: { epochlength: 50 } } })).toEqual({
       kind: 'offline',
       genesis: { nonce: '0x0', config: { qbft: { epochlength: 50, blockperiodseconds: 1 } } },

@@ -44,34 +44,40 @@ describe('a chain’s validator signatures', () => {
     ]);
   });
 
-  test.each(['qbft', 'ibft', 'ibft2'] as const)('of %s: a quorum is enough, one less is not', async (protocol) => {
-    expect((await prove(protocol, [{ signers: four.slice(1) }])).problems).toEqual([]);
-    expect((await prove(protocol, [{}, { signers: four.slice(2) }])).problems).toMatchObject([
-      { error: 'SealsWrong', block: 2, text: '2 of 4 validators have committed it, and 3 must' },
-    ]);
-  });
+  test.each(['qbft', 'ibft', 'ibft2'] as const)(
+    'in %s, a quorum of signatures is enough, and one fewer is not',
+    async (protocol) => {
+      expect((await prove(protocol, [{ signers: four.slice(1) }])).problems).toEqual([]);
+      expect((await prove(protocol, [{}, { signers: four.slice(2) }])).problems).toMatchObject([
+        { error: 'SealsWrong', block: 2, text: '2 of 4 validators have committed it, and 3 must' },
+      ]);
+    },
+  );
 
-  test.each(['qbft', 'ibft', 'ibft2'] as const)('of %s: wrong ones are found by block and name', async (protocol) => {
-    const text = async (block: Partial<SealedBlock>) => (await prove(protocol, [{}, block])).problems;
-    const wrong = (says: string) => [{ error: 'SealsWrong', block: 2, text: says }];
-    expect(await text({ signers: [] })).toMatchObject(wrong('it has no committed seals'));
-    expect(await text({ signers: [a, b, c, c] as Member[] })).toMatchObject(wrong(`${c?.name} has sealed it twice`));
-    expect(await text({ signers: [...four, e] as Member[] })).toMatchObject(
-      wrong(`it has a seal by ${e?.name}, which is not a validator`),
-    );
-    expect(await text({ proposer: e as Member })).toMatchObject(
-      wrong(`it was proposed by ${e?.name}, which is not a validator`),
-    );
-  });
+  test.each(['qbft', 'ibft', 'ibft2'] as const)(
+    'in %s, wrong signatures are reported by block and signer',
+    async (protocol) => {
+      const text = async (block: Partial<SealedBlock>) => (await prove(protocol, [{}, block])).problems;
+      const wrong = (says: string) => [{ error: 'SealsWrong', block: 2, text: says }];
+      expect(await text({ signers: [] })).toMatchObject(wrong('it has no committed seals'));
+      expect(await text({ signers: [a, b, c, c] as Member[] })).toMatchObject(wrong(`${c?.name} has sealed it twice`));
+      expect(await text({ signers: [...four, e] as Member[] })).toMatchObject(
+        wrong(`it has a seal by ${e?.name}, which is not a validator`),
+      );
+      expect(await text({ proposer: e as Member })).toMatchObject(
+        wrong(`it was proposed by ${e?.name}, which is not a validator`),
+      );
+    },
+  );
 
-  test.each(['qbft', 'ibft2'] as const)('of %s are for one round only', async (protocol) => {
+  test.each(['qbft', 'ibft2'] as const)('signatures of %s are valid for one round only', async (protocol) => {
     expect((await prove(protocol, [{ round: 3 }])).problems).toEqual([]);
     expect((await prove(protocol, [{ round: 1, sealedRound: 0 }])).problems).toMatchObject([
       { error: 'SealsWrong', block: 1, text: 'its seals are for round 0, not for the round in its header' },
     ]);
   });
 
-  test('of Clique: a signer that does not wait, and one that is a stranger', async () => {
+  test('in Clique, a signer out of turn and an unknown signer are found', async () => {
     const one = { proposer: a as Member };
     const other = { proposer: b as Member };
     expect((await prove('clique', [one, other, one])).problems).toMatchObject([
@@ -94,7 +100,7 @@ describe('votes', () => {
     return [...joins, ...leaves, { proposer: c, ...after(without) }] as Partial<SealedBlock>[];
   };
 
-  test.each(PROTOCOLS)('change the validators of %s', async (protocol) => {
+  test.each(PROTOCOLS)('votes change the validators of %s', async (protocol) => {
     const { problems, ranges } = await prove(protocol, changing(protocol !== 'clique'));
     expect(problems).toEqual([]);
     expect(ranges.map(({ from, to, validators }) => [from, to, validators?.length])).toEqual([
@@ -126,7 +132,7 @@ describe('votes', () => {
     ]);
   });
 
-  test('that Clique’s signers repeat without a majority take no memory, and still count', async () => {
+  test('votes that Clique’s signers repeat without a majority take no memory, and still count', async () => {
     const vote = { on: e as Member, add: true };
     const standing = Array.from({ length: 10 }, () => [{ vote }, { vote }, {}, {}]).flat();
     const { problems, ranges, spans } = await prove('clique', [
@@ -158,7 +164,7 @@ describe('votes', () => {
     expect(ranges.map(({ validators }) => validators?.length)).toEqual([4, 3, 4, 3]);
   });
 
-  test('start again with each epoch', async () => {
+  test('votes are reset at each epoch', async () => {
     const vote = { on: e as Member, add: true };
     const blocks = [a, b, c].map((proposer) => ({ proposer: proposer as Member, vote }));
     const listing = { validators: [...four, e] as Member[] };

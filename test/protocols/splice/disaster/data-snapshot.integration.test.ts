@@ -91,7 +91,7 @@ describe('a migration dump in an answer', () => {
     ['HTML', '<!doctype html><p>Sign in', 'not JSON'],
     ['two dumps', `{"data_snapshot":{},"data_snapshot":${JSON.stringify(whole)}}`, 'twice'],
     ['nothing', '', 'not JSON'],
-  ])('%s is none', async (_, body, why) => {
+  ])('%s is not a migration dump', async (_, body, why) => {
     await expect(read(Buffer.from(body), 5000)).rejects.toThrow(why);
   });
 });
@@ -183,7 +183,7 @@ describe('splice data-snapshot', () => {
     '2026-02-30T00:00:00Z',
     '2027-01-01T00:00:00Z',
     '',
-  ])('asks nobody for the state of %j', async (at) => {
+  ])('makes no request for the state of %j', async (at) => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at })))).toMatchObject({
       name: 'TimeRefused',
@@ -191,7 +191,7 @@ describe('splice data-snapshot', () => {
     expect(validator.asked).toEqual([]);
   });
 
-  test.each(['signer', 'encryption'] as const)('asks nobody on a machine without %s', async (key) => {
+  test.each(['signer', 'encryption'] as const)('makes no request on a machine without %s', async (key) => {
     await using validator = await startSpliceValidator();
     const records = fixture.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
     await expect(verb.run(nodeAt(validator), fixture.ports({ at: AT }, { records }))).rejects.toThrow(`no ${key}`);
@@ -303,7 +303,7 @@ describe('splice data-snapshot', () => {
 
   const stored = (): string[] => [...fixture.vault.objects.keys()].filter((key) => key.startsWith('ledgers/'));
 
-  test('a state is removed when nobody needs it, and no other', async () => {
+  test('a snapshot is removed when it is no longer needed, and no other', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
     await verb.run(node, fixture.ports({ at: AT }));
@@ -338,7 +338,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual([]);
   });
 
-  test('what an interrupted run left is removed too, but not what may still be under way', async () => {
+  test('leftovers of an interrupted run are removed too, but not those of a running one', async () => {
     const { records } = fixture.ports();
     for (const day of ['21', '23']) {
       const name = `data-snapshots/validator-1/2026-12-${day}T230000.000Z.dump`;

@@ -44,7 +44,7 @@ describe('the day on which a validator is lost', () => {
       }),
     );
 
-  test('its identities alone bring it back under an id of its own', async () => {
+  test('its identities alone restore it under a new participant id', async () => {
     const closed = await fixture.run(['splice', 'recover']);
     expect(closed).toMatchObject({ status: 2, json: { error: { name: 'IdentityNeeded' } } });
     const runs = ['a.json', 'b.json'].map((to) =>
@@ -92,7 +92,7 @@ describe('the day on which a validator is lost', () => {
     expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
   });
 
-  test('a state that is larger than the memory for it goes into the vault', async () => {
+  test('a snapshot larger than the available memory is stored in the vault', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'd.json']);
     const [before = '', after = ''] = JSON.stringify(
       buildDataSnapshot({ participant: { ...buildIdentitiesDump(), id: String(json['from']) }, acsBytes: 0 }),

@@ -60,7 +60,7 @@ describe('splice recover', () => {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('writes the identities for their owner alone, and the very command for compose', async () => {
+  test('writes the identities readable only by their owner, and the exact compose command', async () => {
     const dump = buildIdentitiesDump('alice');
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p acme-validator-1 -m 3'));
     const { code, data, text } = await recover.run(node, fixture.ports({}, holding(dump, '3', [])));
@@ -164,7 +164,7 @@ describe('splice recover', () => {
     expect(await check(data['participant'])).toEqual([]);
   });
 
-  test('never gives the same id twice, not even to twenty people at once', async () => {
+  test('never gives out the same id twice, even to twenty concurrent runs', async () => {
     const dump = buildIdentitiesDump('alice');
     const run = (n: number) => recover.run(nodeWith(), fixture.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
@@ -222,7 +222,7 @@ describe('splice recover', () => {
     expect(data['participant']).not.toBe(next.id);
   });
 
-  test('takes identities that somebody has derived, and leaves them where they are', async () => {
+  test('uses identities that were derived earlier, and leaves their file in place', async () => {
     const { version: _, ...dump } = buildIdentitiesDump('alice');
     await writeFile(join(fixture.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
     const { data, text } = await recover.run(
