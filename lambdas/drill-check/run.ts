@@ -44,7 +44,7 @@ export async function run(input: DrillCheckInput, ports: DrillCheckPorts): Promi
   const steps = createStepRecorder(clock);
   const since = clock.now();
   const set = await loadAndVerifyDrilledSet(input, ports);
-  await steps.run('verify the backup', since, async () => evaluateSetFindings(set));
+  await steps.run('prove the set', since, async () => evaluateSetFindings(set));
   await runRestoreChecks(set, input, steps, ports);
   const inRds = set.manifest.value.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey));
   // Files that the drill could not decrypt do not affect the outcome, unless no snapshot was restored either.

@@ -48,8 +48,11 @@ describe('what the releases stored', () => {
   test.each(RELEASES)('the vault of the %s is verified, with every JSON field that there was', async (release) => {
     const result = await verify(release, 'vault');
     expect(result.exit).toBe(0);
-    // A `text` is for people, and may be reworded.
-    const anyText = (key: string, value: unknown) => (key === 'text' ? expect.any(String) : value);
+    // The sentence beside the code of a caveat is for people, and may be reworded.
+    const anyText = (key: string, value: unknown) =>
+      ['claimed', 'skipped'].includes(key) && Array.isArray(value)
+        ? value.map((caveat: object) => ({ ...caveat, text: expect.any(String) }))
+        : value;
     const recorded = readFileSync(join(RELEASED, release, 'verify.json'), 'utf8');
     expect(result.json()).toMatchObject(JSON.parse(recorded, anyText));
   });

@@ -98,7 +98,7 @@ async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lea
   const first = Math.min(...[...started.values()].map((time) => time.getTime()));
   const now = [...started.keys()].filter((component) => !ended.has(component));
   const step =
-    now.length > 0 ? `backing up ${now.join(', ')}` : started.size > 0 ? 'between stages, or signing' : 'starting';
+    now.length > 0 ? `capturing ${now.join(', ')}` : started.size > 0 ? 'between captures, or sealing' : 'claimed';
   return { since: started.size > 0 ? new Date(first).toISOString() : at, step };
 }
 

@@ -5,6 +5,7 @@ import type { Damage, Evidence, TaskFailure } from '../../core/evidence/record.t
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId } from '../../core/names.ts';
 import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
+import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { SNAPSHOT_MISSING } from '../sets/retention-results.ts';
@@ -105,11 +106,11 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
     toWarnFinding(`the restore test of ${set} did not pass: ${why}`, `Mend the cause, then run ${command}.`);
   const { name = 'no step', text = '' } = findFirstWorstOrLastStep(drill?.steps ?? []) ?? {};
   if (drill?.outcome === 'failed')
-    return [{ ...toFinding(drill.set, `${name}: ${text}`), alarm: 'DRILL_FAILED', code: drill.endedAt }];
+    return [{ ...toFinding(drill.set, `${getStepLabel(name)}: ${text}`), alarm: 'DRILL_FAILED', code: drill.endedAt }];
   // A later test that could not run does not end the alarm.
   if (failure !== undefined)
     return [{ ...toFinding(formatSetId(node.name, seq), failure), alarm: 'DRILL_FAILED', code: at }];
-  if (drill?.outcome === 'unknown') return [toFinding(drill.set, `${name}: ${text}`)];
+  if (drill?.outcome === 'unknown') return [toFinding(drill.set, `${getStepLabel(name)}: ${text}`)];
   if (key === undefined || drill !== undefined) return [];
   const unknown = `the result of the newest restore test is unknown: ${key} is unreadable, or not signed by a trusted key`;
   return [toWarnFinding(unknown, `Run ${command}. \`ledgerhold verify\` shows the cause.`)];

@@ -47,7 +47,7 @@ test('a node that stays healthy passes, and nothing of it is left', async () => 
   const url = `http://127.0.0.1:${port}/health`;
   expect(await rehearse(serving(port), url)).toMatchObject([
     { name: 'start the node', outcome: 'passed', text: expect.stringMatching(/^healthy after \d+ s$/) },
-    { name: 'watch the node’s health', outcome: 'passed', text: 'for 2 s' },
+    { name: 'see it stay healthy', outcome: 'passed', text: 'for 2 s' },
   ]);
   await expect(fetch(url)).rejects.toThrow();
 });

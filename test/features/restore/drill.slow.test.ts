@@ -55,8 +55,8 @@ describeWithPostgres('a restore test', () => {
   test('restores a backup in isolation, finds the recorded positions, and measures the time', async () => {
     const result = await drillSet('validator-1', 1, options());
     expect(result.steps.map(({ name, outcome }) => `${name}: ${outcome}`)).toEqual([
-      'verify the backup: passed',
-      'start a temporary server: passed',
+      'prove the set: passed',
+      'start a server of its own: passed',
       'open identities: passed',
       'restore validator-app: passed',
       'restore participant: passed',

@@ -17,7 +17,7 @@ describe('a restore test on AWS', () => {
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ set: 'toy-1/1', outcome: 'passed', network: 'toy-net' });
     expect(await outcomes()).toEqual([
-      'verify the backup: passed',
+      'prove the set: passed',
       'restore the snapshots: passed',
       'read the databases: passed',
       'check positions and identity: passed',
@@ -66,7 +66,7 @@ describe('a restore test on AWS', () => {
   test('fails if a snapshot is gone', async () => {
     fixture.here.state.clusterSnapshots.clear();
     await fixture.drill();
-    expect(await outcomes()).toEqual(['verify the backup: passed', 'restore the snapshots: failed']);
+    expect(await outcomes()).toEqual(['prove the set: passed', 'restore the snapshots: failed']);
     expect(fixture.left()).toEqual([]);
   });
 

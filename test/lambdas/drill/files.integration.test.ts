@@ -90,7 +90,7 @@ describe('a restore test on AWS that may decrypt', () => {
     await fixture.drill();
     const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'passed', rtoMilliseconds: 0 });
-    const steps = ['verify the backup', 'check positions and identity', 'open app', 'open ledger', 'open identities'];
+    const steps = ['prove the set', 'check positions and identity', 'open app', 'open ledger', 'open identities'];
     expect(record?.steps.map(({ name }) => name).toSorted()).toEqual(steps.toSorted());
     expect(fixture.here.log.filter(({ action }) => action.startsWith('Restore'))).toEqual([]);
   });

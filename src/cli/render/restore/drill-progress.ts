@@ -1,3 +1,4 @@
+import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillOptions } from '../../../features/restore/drill/drill-set.ts';
 import { formatMilliseconds } from '../../../features/shared/format.ts';
 import type { CliContext } from '../../command.ts';
@@ -11,7 +12,8 @@ export function createDrillProgress({ note }: CliContext): Required<Pick<DrillOp
   return {
     onStep: (step) => {
       startedAt = notedAt = performance.now();
-      if ('outcome' in step) note(`${step.name}: ${step.outcome} in ${formatMilliseconds(step.milliseconds)}`);
+      if ('outcome' in step)
+        note(`${getStepLabel(step.name)}: ${step.outcome} in ${formatMilliseconds(step.milliseconds)}`);
     },
     onProgress: (component, progress, of) => {
       if (performance.now() - notedAt < LINE_EVERY_MS) return;

@@ -1,4 +1,5 @@
 import { listUnopenedComponents } from '../../../core/sets/drill.ts';
+import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillResult } from '../../../features/restore/drill/drill-set.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
@@ -17,7 +18,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
     `${set} ${VERDICTS[outcome]}.`,
     ...formatTable(
       steps.map(({ name, outcome: how, milliseconds, text }) => [
-        `  ${name}`,
+        `  ${getStepLabel(name)}`,
         how,
         formatMilliseconds(milliseconds),
         text,

@@ -1,4 +1,5 @@
 import { type DrillRecord, findFirstWorstOrLastStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
+import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
@@ -32,7 +33,7 @@ export function formatDrill(drill: DrillRecord, now: Date): string {
   const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
   if (outcome !== 'passed') {
     const { name = 'no step', text = '' } = findFirstWorstOrLastStep(steps) ?? {};
-    return `${ended}: ${name}: ${text}`;
+    return `${ended}: ${getStepLabel(name)}: ${text}`;
   }
   const took =
     rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;

@@ -82,6 +82,13 @@ const formatRpo = (secondsBySets: number, secondsByLog: number | undefined): str
 const formatUnknownReasonIfAny = (error: string | undefined): string | undefined =>
   error === undefined ? undefined : `unknown: ${error}`;
 
+/** The step is also a value of the JSON, which keeps its own words. */
+const formatRunStep = (step: string): string =>
+  step
+    .replace(/^claimed$/, 'starting')
+    .replace(/^capturing /, 'backing up ')
+    .replace('between captures, or sealing', 'between stages, or signing');
+
 const NO_DRILL = 'never; `ledgerhold restore test` measures how long a restore takes';
 
 function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
@@ -90,7 +97,8 @@ function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
     ...node.damaged.map(({ level, text }) => [level === 'violation' ? 'DAMAGED' : 'unreadable', text]),
     [
       'in progress',
-      inProgress && `${inProgress.run}, since ${formatTimeAgo(inProgress.since, now)}: ${inProgress.step}`,
+      inProgress &&
+        `${inProgress.run}, since ${formatTimeAgo(inProgress.since, now)}: ${formatRunStep(inProgress.step)}`,
     ],
     [
       'not queried',

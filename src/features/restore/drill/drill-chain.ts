@@ -57,7 +57,7 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
   const runStep = createTimedStepRunner(steps, options);
   const { network, seq } = head.value;
   const records = await runStep(
-    'verify the chain files',
+    'prove the history',
     async () => requireVerifiedHistoryRecords(await readValidHistory(node, options, seq)),
     began,
   );

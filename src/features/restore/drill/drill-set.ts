@@ -68,7 +68,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
     value: requireValidSetAndGetProtocol(set, false),
     text: 'signature, chain, order and receipts',
   });
-  const restoreProtocol = await runStep('verify the backup', runSetValidationStep, began);
+  const restoreProtocol = await runStep('prove the set', runSetValidationStep, began);
   if (restoreProtocol !== undefined) await restoreAndCheckInTemporaryServers(set, restoreProtocol, runStep, options);
   const { network } = set.manifest.value;
   return {
@@ -100,7 +100,7 @@ async function restoreAndCheckInTemporaryServers(
     for (const { artifact, spec } of parts) {
       if (artifact.content in VOLUME_CONTENTS) continue;
       if (restoreProtocol.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
-      const server = await runStep('start a temporary server', async () => {
+      const server = await runStep('start a server of its own', async () => {
         const value = await options.startServer(spec);
         return { value, text: value.title };
       });

@@ -3,6 +3,7 @@ import { isChainNode } from '../../../config/order.ts';
 import { explainUntestable } from '../../../config/restore-tests.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { findFirstWorstOrLastStep } from '../../../core/sets/drill.ts';
+import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { CUSTOM_DUMP } from '../../../io/postgres/dumps/dump.ts';
 import { removeAbandonedTestFolders, withTestFolder } from '../../../local/test-folder.ts';
@@ -87,8 +88,12 @@ export async function testRestore(
     // The drill's own record says why it has not passed.
     await record();
     if (result.outcome === 'passed') return { set, outcome: 'passed' };
-    const { name, text } = findFirstWorstOrLastStep(result.steps) ?? {};
-    return { set, outcome: result.outcome === 'failed' ? 'failed' : 'not run', reason: `${name}: ${text}` };
+    const { name = 'no step', text } = findFirstWorstOrLastStep(result.steps) ?? {};
+    return {
+      set,
+      outcome: result.outcome === 'failed' ? 'failed' : 'not run',
+      reason: `${getStepLabel(name)}: ${text}`,
+    };
   } catch (error) {
     ctx.signal.throwIfAborted();
     // Not even a bug may end the process that takes the backups.

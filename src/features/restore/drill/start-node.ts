@@ -46,7 +46,7 @@ const formatLastLine = (output: string): string =>
   output === '' ? '' : `. Its last line: ${output.split('\n').at(-1)}`;
 
 /** This step does not count toward the recovery time: the node already works. */
-export const STAY_HEALTHY_STEP = 'watch the node’s health';
+export const STAY_HEALTHY_STEP = 'see it stay healthy';
 
 const POLL_SECONDS = 1;
 const START_TIMEOUT_SECONDS = 1800;

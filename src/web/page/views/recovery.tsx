@@ -1,3 +1,4 @@
+import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Command, Empty, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
@@ -123,7 +124,7 @@ function Steps({ test: { outcome, steps } }: { test: RestoreTestJson }) {
         <summary>{steps.length === 1 ? '1 step' : `${steps.length} steps`}</summary>
         {steps.map((step, n) => (
           <p key={n}>
-            <Text text={step.name} />: {step.outcome}, {formatDuration(step.milliseconds / 1000)}
+            <Text text={getStepLabel(step.name)} />: {step.outcome}, {formatDuration(step.milliseconds / 1000)}
             <Note>
               <Text text={step.text} />
             </Note>

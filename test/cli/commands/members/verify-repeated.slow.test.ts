@@ -173,7 +173,7 @@ describe('two members', () => {
       { cwd },
     );
     expect(text.stdout).toMatch(/compared with .*slow\/?: consortium up to manifest 1\n/);
-    expect(text.stdout.trimEnd().split('\n').at(-1)).toMatch(/^PROVEN: 1 of 1 chain /);
+    expect(text.stdout).toMatch(/^Verified 1 chain /);
   });
 
   test('unsigned documents cannot be used as evidence against another member', async () => {

@@ -335,7 +335,7 @@ nodes:
     const trust = await loadPinnedAndEndorsedKeys(createFolderVault(join(folder, 'vault')), [fixture.keys.publicKey]);
     const record = await readNewestDrillIfTrusted(createFolderVault(join(folder, 'vault')), 'consortium', trust);
     expect(record?.steps.map(({ name }) => name)).toEqual([
-      'verify the chain files',
+      'prove the history',
       'make an empty chain',
       'import blocks 0 to 13',
       'check the head',

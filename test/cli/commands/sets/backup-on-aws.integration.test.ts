@@ -234,7 +234,7 @@ describe('status of a node that is deployed', () => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });
     on.fake.unlisted = true;
-    expect(await statusOf()).toMatchObject({ inProgress: { run: 's1', step: 'starting' }, running: [{ slot: 's1' }] });
+    expect(await statusOf()).toMatchObject({ inProgress: { run: 's1', step: 'claimed' }, running: [{ slot: 's1' }] });
   });
 
   test('uses only the vault if Step Functions cannot be queried, and says so', async () => {
@@ -243,7 +243,7 @@ describe('status of a node that is deployed', () => {
     });
     on.fake.plan('ListExecutions', { status: 400, type: 'AccessDeniedException' });
     expect(await statusOf()).toMatchObject({
-      inProgress: { run: 's1', step: 'starting' },
+      inProgress: { run: 's1', step: 'claimed' },
       running: [{ slot: 's1' }],
       unasked: expect.stringContaining('AccessDeniedException'),
     });

@@ -4,7 +4,12 @@ import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/nam
 
 test('a restore test that opened only keys does not speak of servers', () => {
   const at = Instant.parse('2026-11-21T08:00:00Z');
-  const steps = [{ name: 'open keys', outcome: 'passed' as const, milliseconds: 5, text: '1 kB' }];
+  const steps = ['prove the set', 'open keys'].map((name) => ({
+    name,
+    outcome: 'passed' as const,
+    milliseconds: 5,
+    text: '1 kB',
+  }));
   const result = {
     format: 'ledgerhold/drill/1' as const,
     network: NetworkName.parse('acme'),
@@ -19,5 +24,6 @@ test('a restore test that opened only keys does not speak of servers', () => {
   };
   const text = formatDrillReport({ result, record: 'drills/master/1.json' });
   expect(text[0]).toBe('master/1 passed its restore test: what comes back is what was backed up.');
+  expect(text[1]).toMatch(/^ {2}verify the backup +passed/);
   expect(text.join('\n')).not.toContain('server');
 });

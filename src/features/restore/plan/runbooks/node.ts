@@ -1,4 +1,5 @@
 import type { DrillRecord } from '../../../../core/sets/drill.ts';
+import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { formatMilliseconds } from '../../../shared/format.ts';
@@ -144,6 +145,6 @@ function formatDrillTimes(drill: DrillRecord | undefined): string[] {
     '',
     '| step | time |',
     '|---|---|',
-    ...steps.map(({ name, milliseconds }) => formatTableRow(name, formatMilliseconds(milliseconds))),
+    ...steps.map(({ name, milliseconds }) => formatTableRow(getStepLabel(name), formatMilliseconds(milliseconds))),
   ];
 }

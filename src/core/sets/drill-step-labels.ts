@@ -1,0 +1,9 @@
+const LABELS: ReadonlyMap<string, string> = new Map([
+  ['prove the set', 'verify the backup'],
+  ['prove the history', 'verify the chain files'],
+  ['start a server of its own', 'start a temporary server'],
+  ['see it stay healthy', 'watch the node’s health'],
+]);
+
+/** What people read for a step of a restore test. Records and JSON have its name, which programs rely on. */
+export const getStepLabel = (name: string): string => LABELS.get(name) ?? name;
