@@ -186,11 +186,11 @@ const createStaleFenceError = (attempt: Attempt, latest: Lease | undefined) =>
   new StaleFence(
     `attempt ${attempt.fence} at slot ${attempt.slot} of ${attempt.node} no longer holds it` +
       (latest === undefined ? '' : ` (attempt ${latest.fence} is ${latest.state}, by ${latest.holder})`),
-    'Do nothing for this attempt. `ledgerhold status` shows which one holds the slot.',
+    'Do nothing for this attempt. `ledgerhold status` shows which attempt has taken over.',
   );
 
 const createLostManifestError = (node: string, slot: string) =>
   new StaleFence(
-    `the lease of slot ${slot} of ${node} says that it was sealed, but its manifest is not in the vault`,
+    `the lease says that the backup of ${node} for ${slot} finished, but its manifest is not in the vault`,
     'Run `ledgerhold verify --all`: a manifest has been removed.',
   );

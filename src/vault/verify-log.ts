@@ -179,7 +179,9 @@ export function verifyPreviousDigestAndUniqueSlot<M extends LinkedManifestFields
   }
   const twin = slots.get(value.slot);
   if (twin !== undefined)
-    findings.push(createViolation('SLOT_TWICE', key, `slot ${value.slot} was sealed twice, as ${twin} and as ${seq}`));
+    findings.push(
+      createViolation('SLOT_TWICE', key, `the backup for ${value.slot} was stored twice, as ${twin} and as ${seq}`),
+    );
   slots.set(value.slot, seq);
   return findings;
 }

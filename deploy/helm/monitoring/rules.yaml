@@ -18,7 +18,7 @@ groups:
           alarm: ORDER_VIOLATED
         annotations:
           summary: ORDER_VIOLATED for {{ $labels.subject }} ({{ $labels.network }})
-          description: the captures of a run violate the order that the ledger needs; such a backup must not be restored
+          description: the components were not backed up in the order that the ledger needs; such a backup must not be restored
           runbook: docs/runbooks/order-violated.md
       - alert: LedgerholdSetUnproven
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_UNPROVEN"}) == 1
@@ -27,7 +27,7 @@ groups:
           alarm: SET_UNPROVEN
         annotations:
           summary: SET_UNPROVEN for {{ $labels.subject }} ({{ $labels.network }})
-          description: a backup was sealed, but its positions could not be read, so only receipts prove its order
+          description: a backup was stored, but its positions could not be read, so its order is not verified
           runbook: docs/runbooks/set-unproven.md
       - alert: LedgerholdIdentitiesMissing
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="IDENTITIES_MISSING"}) == 1
@@ -135,7 +135,7 @@ groups:
           alarm: MEMBER_LAGS
         annotations:
           summary: MEMBER_LAGS for {{ $labels.subject }} ({{ $labels.network }})
-          description: a member lacks files that were sealed more than six hours ago, or on AWS no delivery has run for three hours
+          description: a member lacks files that were stored more than six hours ago, or on AWS no delivery has run for three hours
           runbook: docs/runbooks/member-lags.md
       - alert: LedgerholdBackfillStalled
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="BACKFILL_STALLED"}) == 1

@@ -130,12 +130,12 @@ export const ALARMS = {
     },
   },
   ORDER_VIOLATED: {
-    means: 'the captures of a run violate the order that the ledger needs; such a backup must not be restored',
+    means: 'the components were not backed up in the order that the ledger needs; such a backup must not be restored',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('OrderViolations'), pages: true },
   },
   SET_UNPROVEN: {
-    means: 'a backup was sealed, but its positions could not be read, so only receipts prove its order',
+    means: 'a backup was stored, but its positions could not be read, so its order is not verified',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('Unproven'), pages: false },
   },
@@ -273,7 +273,7 @@ export const ALARMS = {
   },
   MEMBER_LAGS: {
     means:
-      'a member lacks files that were sealed more than six hours ago, or on AWS no delivery has run for three hours',
+      'a member lacks files that were stored more than six hours ago, or on AWS no delivery has run for three hours',
     serve: true,
     aws: {
       ...memberRule,

@@ -167,7 +167,7 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
   const doubts = [...(set.verdict === 'unknown' ? ['its order is not verified'] : []), ...(set.doubts ?? [])];
   if (doubts.length > 0) addObjection('unproven', doubts.join('; '));
   if (to !== undefined && !(Date.parse(set.sealedAt) <= to.getTime())) {
-    addObjection('too-new', `it was sealed at ${set.sealedAt}, after ${to.toISOString()}`);
+    addObjection('too-new', `it finished at ${set.sealedAt}, after ${to.toISOString()}`);
   }
   const age = findTooOldObjection(set.takenAt ?? set.sealedAt, now, policy);
   return age === undefined || set.isAgeless === true ? found : [...found, age];

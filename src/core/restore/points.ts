@@ -205,10 +205,7 @@ export function describeSetsNewerThanRestorePoint(
     const point = points.get(id);
     const newest = states.find(({ choice, against }) => choice.kind === 'set' && against === undefined);
     if (point === undefined || newest?.choice.kind !== 'set' || newest.at <= point.at) continue;
-    newer.set(
-      id,
-      `${newest.choice.set} is newer than its log reaches: it was captured at ${formatIsoSeconds(newest.at)}`,
-    );
+    newer.set(id, `${newest.choice.set} is newer than its log reaches: it was taken at ${formatIsoSeconds(newest.at)}`);
   }
   return newer;
 }

@@ -75,6 +75,6 @@ export const PromotionOvertaken = defineError(
   'refused',
   (secretId: string, versionId: string) => [
     `version ${versionId} of the secret ${secretId} was not made current: another version became current meanwhile`,
-    'Back up again: the next run promotes the identities that it captures. The backup of this run is complete.',
+    'Back up again: the next run promotes the identities that it reads. The backup of this run is complete.',
   ],
 );

@@ -173,7 +173,7 @@ export function assertSourceMatchesReference(
   if (found.arn !== source.arn) other.push(found.arn);
   if (other.length === 0) return;
   throw new SnapshotNotCopied(
-    `snapshot ${source.id} is not the one that was sealed (${other.join(', ')})`,
+    `snapshot ${source.id} is not the one that the backup names (${other.join(', ')})`,
     'Find out in CloudTrail who changes our snapshots.',
   );
 }
@@ -211,7 +211,7 @@ export function assertCopyLagWithinLimit(snapshotLabel: string, sealedAt: string
   const seconds = (now.getTime() - Date.parse(sealedAt)) / 1000;
   if (seconds <= MAX_COPY_LAG_SECONDS) return;
   throw new SnapshotNotCopied(
-    `${snapshotLabel} was sealed ${formatCount(Math.floor(seconds / 3600), 'hour')} ago, but its copy does not exist yet`,
+    `${snapshotLabel} was taken ${formatCount(Math.floor(seconds / 3600), 'hour')} ago, but its copy does not exist yet`,
     'Check whether copies are as fast as snapshots: RDS copies the snapshots of one database one after the other.',
   );
 }

@@ -88,7 +88,7 @@ export function assertReadyForSnapshot(source: string, status: string): void {
   if (READY.includes(status)) return;
   if (BUSY.includes(status)) throw new DatabaseBusy(source, status);
   if (!UNUSABLE.includes(status)) throw new UnknownStatus(source, status);
-  throw new SourceUnusable(`${source} cannot be captured: it is ${status}`, REMEDIES[status] ?? 'Check it in RDS.');
+  throw new SourceUnusable(`${source} cannot be backed up: it is ${status}`, REMEDIES[status] ?? 'Check it in RDS.');
 }
 
 const KMS_KEY_REMEDY = 'Enable its KMS key, and allow RDS to use the key.';

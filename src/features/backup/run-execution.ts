@@ -27,7 +27,7 @@ export interface ExecutionMessages {
 }
 
 const BACKUP_MESSAGES: ExecutionMessages = {
-  unfinished: 'the backup was sealed',
+  unfinished: 'the backup was finished',
   afterStop: 'Run the backup again. After at most 15 minutes, when the lease has expired, it takes over.',
   afterInterrupt: (id) =>
     `The run continues on AWS: \`ledgerhold status\` shows it. To stop it: aws stepfunctions stop-execution --execution-arn ${id}`,

@@ -63,7 +63,7 @@ async function checkDatabase(
     if (volume !== undefined) {
       await assertDatabaseVolumeSafeToSnapshot(part.component, source, volume, { environment, signal: ctx.signal });
       return [
-        toOkFinding(`${about}, captured by snapshots of its volume ${formatVolumeLocation(volume)}`),
+        toOkFinding(`${about}, backed up by snapshots of its volume ${formatVolumeLocation(volume)}`),
         toPositionFinding(part.component, reading),
         ...checkRemoteTlsVerification(part.component, source),
       ];

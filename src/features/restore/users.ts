@@ -66,7 +66,7 @@ async function choosePreRestoreUsersCapture(
   const now = ctx.clock.now();
   const before = await findCaptureBeforeRestore(options.vault, ctx.config, node, now.toISOString());
   if (before !== undefined) {
-    const chosen = `${formatSetId(node, before.capture.seq)} is the last capture before the participant was restored`;
+    const chosen = `${formatSetId(node, before.capture.seq)} is the last backup before the participant was restored`;
     const message = `${chosen}, at ${before.restoredAt}. To take a later one, name it with --set.`;
     ctx.report({ type: 'progress', message });
   }

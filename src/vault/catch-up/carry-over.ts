@@ -164,7 +164,7 @@ async function sealAgain(ports: CarryOverPorts, fork: string, { was, now }: Move
     // The node may have come back from the same image as the vault.
     await recordRollbackIfPositionFell(ports, now, now.seq - 1);
     if (!(await putSigned(vault, signer, key, now)).won)
-      throw new CatchUpRefused(`another process has sealed ${key} meanwhile`, 'Stop `serve`, and run this again.');
+      throw new CatchUpRefused(`another process has written ${key} meanwhile`, 'Stop `serve`, and run this again.');
   }
   for await (const lease of vault.list(`${fork}/${getLeasesPrefix(node, slot)}`)) {
     const original = lease.key.slice(fork.length + 1);

@@ -219,7 +219,7 @@ function applyManifestRecords(
     const { value: own } = record;
     const foreign = own.node !== node || (network !== undefined && own.network !== network);
     if (record.sha256 !== sha256 || foreign || getRecordKey(node, own.file.name) !== key) {
-      findings.push(createViolation('RECORD_CHANGED', key, `${key} is not the record that was sealed`));
+      findings.push(createViolation('RECORD_CHANGED', key, `${key} is not the record that was signed`));
     }
     const entry = { record, seq: value.seq };
     // Move a re-added record to the end: a file's block signatures count only if no later file has the same blocks.

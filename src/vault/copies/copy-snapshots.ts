@@ -214,7 +214,7 @@ async function requireCopyableSourceSnapshot(
   if (reference.kmsKey === null) {
     throw new SnapshotNotCopied(
       `snapshot ${id} is not encrypted, and the second vault accepts only encrypted ones`,
-      'Encrypt its database with your own KMS key. Backups captured after that are copied.',
+      'Encrypt its database with your own KMS key. Backups taken after that are copied.',
     );
   }
   const found = await copier.source(order);

@@ -187,8 +187,8 @@ const createOrderError = (violations: readonly string[]) =>
 
 const createSpreadError = (run: Run, captureStartSpreadSeconds: number) =>
   new StaleSet(
-    `the captures of slot ${run.slot} started ${captureStartSpreadSeconds} s apart; at most ${run.maxSpreadSeconds} s are allowed`,
-    'Find the slow capture with `ledgerhold status`, or allow more with `maxSpread`.',
+    `the components of the backup for ${run.slot} started ${captureStartSpreadSeconds} s apart; at most ${run.maxSpreadSeconds} s are allowed`,
+    'Find the slow component with `ledgerhold status`, or allow more with `maxSpread`.',
   );
 
 /** A set whose database could not be read records no identity, so up to this many older sets are searched. */

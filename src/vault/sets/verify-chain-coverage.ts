@@ -48,6 +48,6 @@ async function verifyChainManifestCitedByComponent(
     const text = `${component} says that it was taken after ${formatSetId(chain, seq)}, up to block ${block}, but that manifest is different`;
     return [createViolation('CHAIN_NOT_FOLLOWED', key, text)];
   }
-  const text = `${component} was taken after ${formatSetId(chain, seq)} was sealed: it covers blocks 0 to ${block} (${hash}) of ${chain}`;
+  const text = `${component} was taken after ${formatSetId(chain, seq)} had finished: it covers blocks 0 to ${block} (${hash}) of ${chain}`;
   return [{ level: 'note', code: 'PAYLOADS_COVERED', about: component, text }];
 }

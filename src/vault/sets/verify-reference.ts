@@ -24,7 +24,7 @@ export async function verifySnapshotReference(
   const made = { ...capture, component: parseComponentFromReferenceKey(key) };
   const other = read === undefined ? [] : FIELDS.filter((field) => read.value[field] !== made[field]);
   if (other.length > 0) {
-    findings.push(createViolation('REFERENCE_FOREIGN', key, `${key} is about another capture: ${other.join(', ')}`));
+    findings.push(createViolation('REFERENCE_FOREIGN', key, `${key} is about another backup: ${other.join(', ')}`));
   }
   return [...findings, ...(await verifySnapshotCopyRecord(vault, { sha256 }, capture))];
 }
@@ -42,7 +42,7 @@ async function verifySnapshotCopyRecord(
   const other: string[] = FIELDS.filter((field) => copy[field] !== capture[field]);
   if (copy.reference !== sha256) other.push('reference');
   if (other.length > 0)
-    return [createViolation('COPY_FOREIGN', key, `${key} is about another capture: ${other.join(', ')}`)];
+    return [createViolation('COPY_FOREIGN', key, `${key} is about another backup: ${other.join(', ')}`)];
   const [, , , region, account] = copy.arn.split(':');
   const text = `the copy of ${capture.component}’s snapshot is ${copy.arn}, in account ${account} and Region ${region}`;
   return [{ level: 'note', code: 'SNAPSHOT_COPIED', about: capture.component, text }];

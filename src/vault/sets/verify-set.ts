@@ -205,7 +205,7 @@ function checkDeclaredOrder(
     const ours = toCanonicalBytes({ waves: planned.waves, order: planned.order });
     if (Buffer.compare(ours, toCanonicalBytes({ waves: manifest.waves, order: manifest.order })) !== 0) {
       findings.push(
-        createViolation('ORDER_VIOLATED', key, `${key} was captured in another order than ${protocol.title} needs`),
+        createViolation('ORDER_VIOLATED', key, `${key} was taken in another order than ${protocol.title} needs`),
       );
     }
     return planned;

@@ -29,7 +29,7 @@ export function verifyReceiptRolesOwnersAndSizes({ artifacts, receipts }: SetVer
     if (encodings.length > 0 || isChunked(artifact) || (plain.size === size && (plain.sha256 ?? sha256) === sha256))
       continue;
     findings.push(
-      createViolation('PLAIN_WRONG', key, `${key} is stored as captured, but its receipt has two sizes or digests`),
+      createViolation('PLAIN_WRONG', key, `${key} is stored unchanged, but its receipt has two sizes or digests`),
     );
   }
   return findings;

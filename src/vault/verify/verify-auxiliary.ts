@@ -133,7 +133,7 @@ async function verifySealedLeaseHasManifest(
     findManifestInAnyLog(vault, { node, slot }, newestSeqAtClaim),
   );
   if (manifest !== undefined || damage.length > 0) return [];
-  const text = `${key} says that slot ${slot} was sealed, but its manifest is missing: removed, or not copied yet`;
+  const text = `${key} says that the backup for ${slot} finished, but its manifest is missing: removed, or not copied yet`;
   return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
 }
 

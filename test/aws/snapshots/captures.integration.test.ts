@@ -313,7 +313,7 @@ describe('evidence that an earlier snapshot came first', () => {
     const sha = sha256(vault.objects.get(key) ?? Buffer.of());
     const foreign = { ...receipt, fence: Fence.parse(receipt.fence + 1) };
     const cited = { ...foreign, artifacts: receipt.artifacts.map((each) => ({ ...each, sha256: sha })) };
-    await expect(ends().attest(cited)).rejects.toThrow('about another capture');
+    await expect(ends().attest(cited)).rejects.toThrow('about another backup');
   });
 });
 

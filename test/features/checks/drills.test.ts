@@ -25,7 +25,7 @@ test('a node without restore tests on AWS gets a warning with a remedy', async (
     { level: 'ok', text: 'in-rds' },
     {
       level: 'warn',
-      text: 'AWS does not drill dumped, which has no database in RDS',
+      text: 'AWS does not test restores of dumped, which has no database in RDS',
       remedy: expect.stringMatching(/ledgerhold restore test --node dumped.*`open: true`/),
     },
   ]);

@@ -300,7 +300,7 @@ describe('permanent faults', () => {
   test('a snapshot that differs from the manifest is a fault', async () => {
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.TagList = [];
-    await fails(/not the one that was sealed/);
+    await fails(/not the one that the backup names/);
     expect(called(fixture.here, /^ModifyDBSnapshot/)).toEqual([]);
   });
 
@@ -365,7 +365,7 @@ describe('permanent faults', () => {
     fixture.pass(16 * 3600);
     expect(await fixture.look(0)).toMatchObject({ done: true, going: 2 });
     fixture.pass(3600);
-    await expect(fixture.look(0)).rejects.toMatchObject({ message: expect.stringContaining('sealed 17 hours ago') });
+    await expect(fixture.look(0)).rejects.toMatchObject({ message: expect.stringContaining('taken 17 hours ago') });
   });
 
   test('an unresponsive RDS is not a permanent fault, and the workflow retries', async () => {

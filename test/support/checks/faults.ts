@@ -338,7 +338,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       await backUpParticipant(site, validator);
       await site.configure({ aws: `{ ${AWS_ACCOUNT}, drills: { every: 30 days } }` });
     },
-    message: /AWS does not drill bank/,
+    message: /AWS does not test restores of bank/,
   },
   takeover: {
     cause: async (site) => {

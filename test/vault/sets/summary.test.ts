@@ -182,7 +182,7 @@ describe('after a summary', () => {
     const [expired, newest] = await Promise.all([5, 40].map((seq) => readManifest(vault, node, seq)));
     const twin = { ...expired?.value, fence: 2, seq: 41, previous: newest?.sha256 };
     await putSigned(vault, keys.signer, getManifestKey(node, 41), twin);
-    await expect(choose(vault, 'node-1/41')).rejects.toThrow('was sealed twice');
+    await expect(choose(vault, 'node-1/41')).rejects.toThrow('was stored twice');
   });
 
   test('a restore says that a named backup has expired', async () => {

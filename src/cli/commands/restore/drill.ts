@@ -69,6 +69,6 @@ export async function runDrillCommand(cli: CliContext, flags: DrillFlags): Promi
     code: `DRILL_${outcome.toUpperCase()}`,
     data: toDrillJson(report),
     schema: DrillJson,
-    text: formatDrillReport(report),
+    text: formatDrillReport(report, cli.flags.verbose),
   };
 }

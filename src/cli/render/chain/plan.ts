@@ -16,7 +16,7 @@ export function formatChainPlan({ node, everySeconds, next }: ChainBackupPlan): 
         '  export',
         `from block ${next} on, each verified, in files of ${blocksPerFile} blocks at most (${compression})`,
       ],
-      ['  seal', 'records, evidence and manifest, in a separate history'],
+      ['  sign', 'records, evidence and manifest, in a separate history'],
       ['  every', `${every}: at most the blocks of the last ${every} and of one run are in no file (RPO)`],
     ]),
   ];

@@ -8,11 +8,12 @@ import type { ChainProblem, FirstBlock } from '../../../protocols/ethereum/repor
 const formatBlockCount = (count: number): string => formatCount(count, 'block');
 
 export function formatChainVerificationReport(result: ChainFilesResult): string[] {
-  const { status, files, totals, expected, ranges = [] } = result;
+  const { files, totals, expected, ranges = [] } = result;
   const last = files.at(-1)?.last;
   const rules = Object.entries(totals.rules).map(([rule, blocks]) => `${rule} (${formatBlockCount(blocks)})`);
   const uncovered = `${formatCount(totals.unchecked, 'item')} that no known field of a header commits to`;
   return [
+    formatVerdict(result),
     ...files.flatMap(formatFileVerificationResult),
     '',
     ...formatTable([
@@ -23,19 +24,27 @@ export function formatChainVerificationReport(result: ChainFilesResult): string[
     ]),
     ...describeCommittedRanges(ranges),
     ...formatUncheckedSealWarnings(result),
-    `${status.toUpperCase()}: ${formatBlockCount(totals.blocks)} in ${formatCount(files.length, 'file')} (${formatBytes(totals.bytes)} read)`,
   ];
 }
 
-const FILE_LABELS = { proven: 'proven ', violated: 'damaged', unknown: 'unknown' } as const;
+function formatVerdict({ status, files, totals }: ChainFilesResult): string {
+  const what = `${formatBlockCount(totals.blocks)} in ${formatCount(files.length, 'file')} (${formatBytes(totals.bytes)} read)`;
+  return {
+    proven: `Verified ${what}.`,
+    violated: `FAILED: problems among ${what}.`,
+    unknown: `UNKNOWN: could not verify ${what}.`,
+  }[status];
+}
+
+const FILE_LABELS = { proven: 'verified', violated: 'damaged ', unknown: 'unknown ' } as const;
 
 function formatFileVerificationResult(verified: VerifiedChainFile): string[] {
   const { file, status, first, last, blocks, transactions, problems, moreProblems } = verified;
   const range = first === undefined || last === undefined ? '' : `  ${first.number} to ${last.number}`;
   return [
     `${FILE_LABELS[status]}  ${file}${range}, ${formatBlockCount(blocks)}, ${formatCount(transactions, 'transaction')}`,
-    ...problems.map((problem) => `         ${formatProblem(problem)}`),
-    ...(moreProblems === 0 ? [] : [`         and ${moreProblems} more`]),
+    ...problems.map((problem) => `          ${formatProblem(problem)}`),
+    ...(moreProblems === 0 ? [] : [`          and ${moreProblems} more`]),
   ];
 }
 

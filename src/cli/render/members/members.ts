@@ -100,7 +100,7 @@ function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean
     buildDeliveredRow(status, now),
     ...(totals.unproven === 0
       ? []
-      : [['unproven', `${formatCount(totals.unproven, 'object')} already existed, not read`]]),
+      : [['not verified', `${formatCount(totals.unproven, 'object')} already existed, not read`]]),
     ...buildReadBackRows(status, now),
     ...buildLagRows(status.member, status, now),
   ];

@@ -10,14 +10,17 @@ const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
   unknown: 'could not be tested',
 };
 
-export function formatDrillReport({ result, record, unrecorded, execution }: DrillReport): string[] {
+/** Unless `isVerbose`, a test that passed shows only its last step and the steps that did not pass. */
+export function formatDrillReport({ result, record, unrecorded, execution }: DrillReport, isVerbose = false): string[] {
   const where = execution === undefined ? 'on this machine' : 'on AWS';
   const { set, outcome, steps, rtoMilliseconds } = result;
   const unopened = listUnopenedComponents(result);
+  const isComplete = isVerbose || outcome !== 'passed';
+  const shown = steps.filter((step) => isComplete || step.outcome !== 'passed' || step === steps.at(-1));
   return [
     `${set} ${VERDICTS[outcome]}.`,
     ...formatTable(
-      steps.map(({ name, outcome: how, milliseconds, text }) => [
+      shown.map(({ name, outcome: how, milliseconds, text }) => [
         `  ${getStepLabel(name)}`,
         how,
         formatMilliseconds(milliseconds),

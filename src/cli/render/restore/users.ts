@@ -7,12 +7,12 @@ export function formatRestoredUsers(result: RestoredUsers, now: Date): string[] 
   const { missing, created, failed, byHand, differs, dryRun } = result;
   const lines = formatMissingCreatableResources(missing);
   return [
-    `${result.set}, captured ${formatTimeAgo(result.capturedAt, now)}, compared with ${result.ledgerApi}`,
+    `${result.set}, taken ${formatTimeAgo(result.capturedAt, now)}, compared with ${result.ledgerApi}`,
     ...(lines.length + byHand.length === 0 ? ['No user, right, party or identity provider is missing.'] : []),
     ...(dryRun ? formatTruncatedList('Missing:', lines) : formatTruncatedList('Created:', created)),
     ...formatTruncatedList('Failed:', failed),
     ...formatTruncatedList('Left for you:', byHand),
-    ...formatTruncatedList('There, but not as captured. Nothing of this was changed:', differs),
+    ...formatTruncatedList('There, but not as in the backup. Nothing of this was changed:', differs),
     ...(dryRun && lines.length > 0 ? ['', 'To create what is missing, run this again without --dry-run.'] : []),
   ];
 }

@@ -7,8 +7,8 @@ import type { LocalCapture } from './captures.ts';
 
 /** Payloads must be captured after their chain, but the chain has no sealed blocks yet. */
 export const ChainNotSealed = defineError('ChainNotSealed', 'refused', (chain: string) => [
-  `the history of ${chain} has no blocks yet, and payloads are captured after the blocks`,
-  `Run \`ledgerhold backup --node ${chain}\`: it exports the chain, and then captures the payloads.`,
+  `the history of ${chain} has no blocks yet, and payloads are backed up after the blocks`,
+  `Run \`ledgerhold backup --node ${chain}\`: it exports the chain, and then backs up the payloads.`,
 ]);
 
 /**

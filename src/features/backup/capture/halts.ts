@@ -86,7 +86,7 @@ export async function withServiceStopped<T>(
     return { value: await work() };
   };
   const result = await stopAndWork().catch((error: unknown) => ({ error }));
-  const done = target.component === GATE ? 'the restore itself is done' : 'this run seals no backup';
+  const done = target.component === GATE ? 'the restore itself is done' : 'this run stores no backup';
   await startServiceAndRemoveNote(
     note,
     service,

@@ -106,7 +106,8 @@ async function importFilesAndSealHistory(
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason: 'manual' });
   const claimed = await claimSlotLease(ports, HISTORY, createLeaseHolderId(), run);
   if (claimed.outcome === 'running') throw createSlotRunningError(slot, claimed.lease.fence);
-  if (claimed.outcome === 'sealed') throw new UsageError(`slot ${slot} is sealed already`, 'Try again in a second.');
+  if (claimed.outcome === 'sealed')
+    throw new UsageError(`a backup for ${slot} exists already`, 'Try again in a second.');
   const fence = Fence.parse(claimed.fence);
   const attempt = { ...run, fence };
   try {

@@ -19,7 +19,7 @@ export const drillsCheck: AccountCheck = {
       ...(drilled.length === 0 ? [] : [toOkFinding(drilled.map(({ node }) => node).join(', '))]),
       ...notDrilled.map((name) =>
         toWarnFinding(
-          `AWS does not drill ${name}, which has no database in RDS`,
+          `AWS does not test restores of ${name}, which has no database in RDS`,
           `Run \`ledgerhold restore test --node ${name}\` on a machine with PostgreSQL.${remedy}`,
         ),
       ),

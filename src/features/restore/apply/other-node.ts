@@ -25,13 +25,13 @@ export async function assertTargetNotForeignDatabase(destination: Destination, {
     'Correct its URL in the configuration, and make a new plan. If the node really has changed, rename this database first. Nothing was changed.';
   const identity = captured?.status === 'known' ? captured.identity : null;
   if (now.status === 'known' && now.identity !== null && identity !== null && now.identity !== identity) {
-    const why = `database ${target.database} belongs to ${now.identity}, but the captured ${component.component} to ${identity}`;
+    const why = `database ${target.database} belongs to ${now.identity}, but the backed-up ${component.component} to ${identity}`;
     throw new ForeignDatabase(why, remedy);
   }
   const sources = now.status === 'known' ? now.readsFrom : undefined;
   const capturedSources = getReadingIfKnown(captured)?.readsFrom;
   if (sources !== undefined && capturedSources?.every((id) => !sources.includes(id)) === true) {
-    const why = `database ${target.database} belongs to ${sources.join(' or ')}, but the captured ${component.component} to ${capturedSources.join(' or ')}`;
+    const why = `database ${target.database} belongs to ${sources.join(' or ')}, but the backed-up ${component.component} to ${capturedSources.join(' or ')}`;
     throw new ForeignDatabase(why, remedy);
   }
   if (now.status !== 'refused') return;

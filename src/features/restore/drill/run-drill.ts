@@ -123,7 +123,7 @@ async function runChainDrill(
 ): Promise<DrillResult> {
   const { node, seq, dir } = request;
   const { start, healthy, stay, jobs } = request;
-  refuseOptions({ start }, `has no effect: ${node} is a chain, whose drill starts its client anyway`);
+  refuseOptions({ start }, `has no effect: ${node} is a chain, whose restore test starts its client anyway`);
   warnOfIgnoredOptions(ctx, { healthy, stay, jobs }, `${node} is a chain`);
   const readNewestChainRecord = async () => (await readChainState(options.vault, node)).last?.value;
   const { client, ...settings } = await resolveClientSettings(ctx, request, node, readNewestChainRecord);

@@ -25,7 +25,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       about:
         'a dump by pg_dump or pg_dumpall; `database` for the participant’s own, running or restored, as the config names it; default: the newest good backup',
     },
-    { flags: '--set <set>', about: 'node/number, a number, or a slot, for an earlier backup' },
+    { flags: '--set <set>', about: 'node/number, a number, or a scheduled time, for an earlier backup' },
     { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
     PUBLIC_KEY,
     { flags: '--to <file>', about: 'the new file for the unencrypted identities; default: identities-NAME.json' },

@@ -39,7 +39,10 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   summary: 'print the steps to onboard the validator again from its identities, if no database can be restored',
   options: [
     { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
-    { flags: '--set <set>', about: 'node/number, a number, or a slot; default: the newest good one with identities' },
+    {
+      flags: '--set <set>',
+      about: 'node/number, a number, or a scheduled time; default: the newest good one with identities',
+    },
     PUBLIC_KEY,
     { flags: '--to <file>', about: 'the new file for the unencrypted identities; default: identities-NAME.json' },
     { flags: '--from <file>', about: 'unencrypted identities from elsewhere, if no backup has any' },

@@ -140,7 +140,7 @@ describe('chain verify', () => {
     expect(stdout).toContain(`first      10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
     expect(stdout).toContain(`last       19, ${chain.hashes[19]}`);
     expect(stdout).toContain('hashed by  qbft (10 blocks)');
-    expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^PROVEN: 10 blocks in 1 file/);
+    expect(stdout).toMatch(/^Verified 10 blocks in 1 file/);
   });
 
   test('checks the first and last block against the expected values', async () => {

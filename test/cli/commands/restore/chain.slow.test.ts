@@ -358,7 +358,7 @@ nodes:
     const { exit, json } = await drill();
     await writeFile(record, text);
     expect([exit, json()]).toMatchObject([1, { code: 'DRILL_FAILED' }]);
-    expect(JSON.stringify(json()['steps'])).toContain('is not the record that was sealed');
+    expect(JSON.stringify(json()['steps'])).toContain('is not the record that was signed');
   });
 
   test('the result is unknown if the client does not start', async () => {

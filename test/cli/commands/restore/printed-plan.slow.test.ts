@@ -126,7 +126,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     await shell(`cd "it's splice" && ./stop.sh`);
     const { stdout } = await shell('ledgerhold restore plan --out down.json');
     expect(stdout).toContain('participant: database participant on');
-    expect(stdout).toContain('the database is the one that the backup was captured from');
+    expect(stdout).toContain('the database is the one that the backup was taken from');
     await expect(shell('ledgerhold restore apply down.json --fenced --identity identity.txt')).rejects.toMatchObject({
       code: 4,
       stderr: expect.stringMatching(/No such container.*\n *Start the container in `via`/s),

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
 
-test('a restore test that opened only keys does not speak of servers', () => {
+test('a restore test that opened only keys does not speak of servers, and lists every step only if asked', () => {
   const at = Instant.parse('2026-11-21T08:00:00Z');
   const steps = ['prove the set', 'open keys'].map((name) => ({
     name,
@@ -24,6 +24,9 @@ test('a restore test that opened only keys does not speak of servers', () => {
   };
   const text = formatDrillReport({ result, record: 'drills/master/1.json' });
   expect(text[0]).toBe('master/1 passed its restore test: what comes back is what was backed up.');
-  expect(text[1]).toMatch(/^ {2}verify the backup +passed/);
+  expect(text.filter((line) => line.startsWith('  '))).toEqual([expect.stringMatching(/^ {2}open keys +passed/)]);
+  expect(formatDrillReport({ result, record: 'drills/master/1.json' }, true)[1]).toMatch(
+    /^ {2}verify the backup +passed/,
+  );
   expect(text.join('\n')).not.toContain('server');
 });

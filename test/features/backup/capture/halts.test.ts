@@ -85,7 +85,7 @@ describe('a service that is stopped for a backup', () => {
     const why = { ...down, message: `${down.message}: it does not` };
     await expect(withServiceStopped(of, service({ start: true }), ports, signal, async () => {})).rejects.toMatchObject(
       {
-        message: `${why.message}; this run seals no backup`,
+        message: `${why.message}; this run stores no backup`,
       },
     );
     const next = service();

@@ -212,7 +212,7 @@ function listUnconfirmedDatabaseNameNotes({
   silent,
 }: Awaited<ReturnType<typeof prepareNodeWithCapturedNameFallback>>): Record<string, string[]> {
   if (silent === undefined) return {};
-  const note = `${silent.message}; the database is the one that the backup was captured from`;
+  const note = `${silent.message}; the database is the one that the backup was taken from`;
   const queried = Object.entries(node.node.components).filter(([, { postgres }]) => postgres?.database !== undefined);
   return Object.fromEntries(queried.map(([component]) => [component, [note]]));
 }

@@ -97,7 +97,7 @@ async function describeAddedUsers(
   if (before === undefined) return [fallback];
   if (before.seq === newest.seq) {
     const last = `${newest.sealedAt} (${formatSetId(newest.node, newest.seq)})`;
-    return [`Nobody knows which users were added since the backup: they were last captured before it, at ${last}.`];
+    return [`Nobody knows which users were added since the backup: they were last backed up before it, at ${last}.`];
   }
   try {
     const decrypt = await decryption();
@@ -105,7 +105,7 @@ async function describeAddedUsers(
     const now = await readCapturedUsers(vault, newest, decrypt);
     const missing = findMissingResources(then, now);
     const lines = [...formatMissingCreatableResources(missing), ...formatMissingResources(missing)];
-    const between = `between ${then.at} and the last capture, ${now.at}`;
+    const between = `between ${then.at} and their last backup, ${now.at}`;
     if (lines.length === 0) return [`No users, rights, parties or packages were added ${between}.`];
     const more = lines.length - MAX_LISTED;
     return [
