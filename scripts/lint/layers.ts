@@ -41,7 +41,9 @@ const selectFolders = (...names: readonly string[]): string[] => names.map((name
 const CORE = selectFolders('core');
 const IO = [...CORE, ...selectFolders('io')];
 const VAULT = [...IO, ...selectFolders('protocols', 'vault')];
-const BELOW_FEATURES = [...VAULT, ...selectFolders('config', 'aws', 'local')];
+const BELOW_FEATURES = [...VAULT, ...selectFolders('config', 'aws', 'local', 'stores')];
+/** The table of vault kinds, without the code that opens them. */
+const KINDS = ['src/stores/{address,kind,kinds}.ts', 'src/stores/*/kind.ts'];
 
 const listFeatureImports = (feature: (typeof FEATURES)[number]): string[] => [
   ...BELOW_FEATURES,
@@ -53,7 +55,17 @@ const LAYERS: readonly Layer[] = [
   { files: 'src/io/**', imports: IO, allowsPackage: isOrdinary },
   { files: 'src/protocols/**', imports: [...IO, ...selectFolders('protocols')], allowsPackage: isOrdinary },
   { files: 'src/vault/**', imports: VAULT, allowsPackage: isOrdinary },
-  { files: 'src/config/**', imports: selectFolders('core', 'protocols', 'config'), allowsPackage: isOrdinary },
+  {
+    files: 'src/config/**',
+    imports: [...selectFolders('core', 'protocols', 'config'), ...KINDS],
+    allowsPackage: isOrdinary,
+  },
+  { files: `{${KINDS.join()}}`, imports: [...CORE, 'src/protocols/values.ts', ...KINDS], allowsPackage: isOrdinary },
+  {
+    files: 'src/stores/**',
+    imports: [...VAULT, ...selectFolders('stores', 'aws', 'local')],
+    allowsPackage: isOrdinary,
+  },
   { files: 'src/aws/**', imports: [...IO, ...selectFolders('vault', 'aws')], allowsPackage: isOrdinaryOrSdk },
   { files: 'src/local/**', imports: [...VAULT, ...selectFolders('local')], allowsPackage: isOrdinary },
   // These two run the Lambdas' steps on one machine.
@@ -97,6 +109,7 @@ const LAYERS: readonly Layer[] = [
     imports: [
       ...selectFolders('cli', 'web', 'features', 'core', 'config', 'protocols'),
       'src/io/{new-space,system/user}.ts',
+      ...KINDS,
     ],
     types: ['src/**'],
     allowsPackage: isOrdinaryOrCommander,

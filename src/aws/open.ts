@@ -17,10 +17,10 @@ import { createS3Destination } from './members/s3-destination.ts';
 import { createObjectLockResolver } from './object-lock.ts';
 import { createProxyAwareRequestHandler } from './request-handler.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
-import { createMemberS3Client, createS3Client } from './s3/client.ts';
+import { createMemberS3Client, createS3Client, type S3Connection } from './s3/client.ts';
 import { createS3Janitor, createS3Vault } from './s3/vault.ts';
 
-/** A bucket as written in the config. The SDK's default chain supplies credentials, and the Region if absent. */
+/** A bucket as written in the config. The SDK's default chain supplies credentials and Region if absent. */
 export interface BucketAddress {
   readonly bucket: string;
   readonly prefix?: string | undefined;
@@ -28,6 +28,7 @@ export interface BucketAddress {
   readonly account?: string | undefined;
   readonly endpoint?: string | undefined;
   readonly pathStyle?: boolean | undefined;
+  readonly readCredentials?: S3Connection['credentials'];
   /** How new objects are locked. Default: not at all. */
   readonly lock?: LockPolicy | undefined;
 }
@@ -124,11 +125,13 @@ export function createS3ClientAndVaultOptions({
   account,
   endpoint,
   pathStyle,
+  readCredentials,
   lock,
 }: BucketAddress): S3VaultOptions {
   const client = createS3Client({
     ...(region === undefined ? {} : { region }),
     ...(endpoint === undefined ? {} : { endpoint }),
+    ...(readCredentials && { credentials: readCredentials }),
     pathStyle,
   });
   return {

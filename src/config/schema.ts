@@ -4,40 +4,17 @@ import { NetworkName } from '../core/names.ts';
 import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
+import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
+import { AwsAccount } from '../stores/s3/kind.ts';
 import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
 import { isChainNode } from './order.ts';
 
-const account = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account in quotes' });
-
 const Region = z.string().regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' });
 
-const S3 = z.strictObject({
-  bucket: z.string().min(3).max(63),
-  prefix: z.string().optional(),
-  region: z
-    .string()
-    .regex(/^[A-Za-z0-9-]{1,64}$/, {
-      error: 'write a Region, such as eu-central-1, or the name that your S3 server uses',
-    })
-    .optional(),
-  account: account.optional().describe('Expected owner of the bucket, checked on every call'),
-  endpoint: z
-    .url({ protocol: /^https?$/ })
-    .optional()
-    .describe('Address of an S3 server other than AWS'),
-  pathStyle: z.boolean().optional().describe('Put the bucket into the path of the URL, which such servers often need'),
-  asOf: z.iso
-    .datetime({ offset: true, error: 'write a time with its zone, such as 2026-11-21T08:00:00Z' })
-    .optional()
-    .describe('After the theft of the signing key: ignore all that was written from this time on, and write nothing'),
-});
-
-const LOCATIONS = { folder: z.string().min(1), s3: S3 };
-
 /** The location of a vault: a folder on this machine, or a bucket. */
-export const VaultLocation = defineExactlyOneSchema(LOCATIONS);
+export const VaultLocation = defineExactlyOneSchema(LOCATION_SCHEMAS);
 export type VaultLocation = z.infer<typeof VaultLocation>;
 
 const explainInvalidRecipient = (text: string): string =>
@@ -75,7 +52,7 @@ const Member = z.union([
   z
     .strictObject({
       ...memberCommon,
-      account,
+      account: AwsAccount,
       bucket: z.string().min(3).max(63).optional().describe('Not needed if the member registers it by the API'),
       region: Region.optional(),
     })
@@ -164,7 +141,7 @@ const Retained = z
 export type Retained = z.infer<typeof Retained>;
 
 const Aws = z.strictObject({
-  account: account.describe('The account for `cdk deploy`'),
+  account: AwsAccount.describe('The account for `cdk deploy`'),
   region: Region,
   regionInNames: z
     .boolean()
@@ -222,7 +199,7 @@ const MAX_NODES = 1000;
 const Parts = z.strictObject({
   network: NetworkName,
   vault: VaultLocation,
-  secondVault: defineExactlyOneSchema(LOCATIONS, {
+  secondVault: defineExactlyOneSchema(LOCATION_SCHEMAS, {
     retention: Retention.describe(
       'How many backups a second account or folder keeps. Default: the account all, a folder as `retention`',
     ),
@@ -277,7 +254,7 @@ const Parts = z.strictObject({
 const MAX_ROLE_NAME_LENGTH = 64;
 
 /** All of `ledgerhold.yaml`. */
-export const Config = Parts.superRefine(({ network, aws, secondVault, nodes }, { addIssue }) => {
+export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nodes }, { addIssue }) => {
   const maxLength =
     aws?.regionInNames === true ? MAX_ROLE_NAME_LENGTH - getSecondVaultRoleName('', aws.region).length : Infinity;
   if (network.length > maxLength) {
@@ -296,9 +273,15 @@ export const Config = Parts.superRefine(({ network, aws, secondVault, nodes }, {
     addIssue({ code: 'custom', path: ['nodes', index, 'components'], message });
   }
   const s3 = secondVault?.s3;
+  for (const [name, each] of Object.entries({ vault: vault.s3, secondVault: s3 })) {
+    const isDeployed = aws !== undefined && (name === 'vault' || each?.endpoint === undefined);
+    if (!isDeployed || each?.credentials === undefined) continue;
+    const message = 'with `aws`, the deployed roles write to this bucket: remove this';
+    addIssue({ code: 'custom', path: [name, 's3', 'credentials'], message });
+  }
   if (aws === undefined || s3 === undefined || s3.endpoint !== undefined) {
     const message = 'only a folder, or a bucket that `cdk` deploys, has a retention of its own: remove this';
-    if (s3 !== undefined && secondVault?.retention !== undefined)
+    if (secondVault?.folder === undefined && secondVault?.retention !== undefined)
       addIssue({ code: 'custom', path: ['secondVault', 'retention'], message });
     return;
   }

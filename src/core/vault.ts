@@ -31,6 +31,8 @@ export interface ReadOptions {
 export interface Vault {
   /** For display: `file:///…` or `s3://bucket/prefix`. */
   readonly url: string;
+  /** The server of a bucket, unless it is its cloud's own. Two servers may have buckets with the same `url`. */
+  readonly server?: string;
 
   /**
    * Stores a small body under a free key. If the key is taken, writes nothing and resolves to false. After true, the
@@ -67,6 +69,10 @@ export interface Vault {
   /** Readers that compare a file with its digest, or decrypt it, report here. No store implements this. */
   readonly onFileCheck?: (check: FileCheck) => void;
 }
+
+export const getVaultId = ({ url, server = '' }: Pick<Vault, 'url' | 'server'>): string => `${server} ${url}`;
+
+export const isSameVault = (one: Vault, other: Vault): boolean => getVaultId(one) === getVaultId(other);
 
 /** `opened` and `locked` are about an operator's own age key, whose public keys are `recipients`. */
 export type FileCheck = { readonly file: string } & (

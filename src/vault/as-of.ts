@@ -1,5 +1,6 @@
 import { defineError } from '../core/errors.ts';
 import { NoSuchKey, type Vault } from '../core/vault.ts';
+import { forwardVault } from './forward.ts';
 import { readSmallObject } from './get-small.ts';
 
 export const VaultReadOnly = defineError('VaultReadOnly', 'refused', (url: string, asOf: string) => [
@@ -9,13 +10,13 @@ export const VaultReadOnly = defineError('VaultReadOnly', 'refused', (url: strin
 
 /**
  * A read-only view without the objects that were written at `asOf` or later. Whoever has stolen the signing key can sign
- * any date, but S3 itself dates each write.
+ * any date, but the store itself dates each write.
  */
 export function viewVaultAsOf(vault: Vault, asOf: string): Vault {
   const isEarlier = ({ modifiedAt }: { readonly modifiedAt: Date }) => modifiedAt.getTime() < Date.parse(asOf);
   const refuse = () => Promise.reject(new VaultReadOnly(vault.url, asOf));
   const view: Vault = {
-    url: vault.url,
+    ...forwardVault(vault),
     putOnce: refuse,
     writeOnce: refuse,
     get: (key, limit) => readSmallObject(view.read, key, limit),

@@ -3,6 +3,7 @@ import type { Vault } from '../core/vault.ts';
 /** A plain object that passes every call on to `vault`. Spread it to replace some of them. */
 export const forwardVault = (vault: Vault): Vault => ({
   url: vault.url,
+  ...(vault.server !== undefined && { server: vault.server }),
   putOnce: (...args) => vault.putOnce(...args),
   writeOnce: (...args) => vault.writeOnce(...args),
   get: (...args) => vault.get(...args),

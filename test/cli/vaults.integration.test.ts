@@ -36,7 +36,7 @@ test.each(['nas', 'nas/vault'])(
   async (path) => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const toPath = (each: string) => resolve(folder, each);
-    const open = () => openWritableVault({ folder: path }, toPath);
+    const open = () => openWritableVault({ folder: path }, { path: toPath });
     const body = new Uint8Array([1]);
     try {
       const vault = await open();
@@ -62,7 +62,7 @@ test.each(['nas', 'nas/vault'])(
 describeWithMount('a vault on a disk of its own', () => {
   test('does not create a new vault under an unmounted mount point, unless asked to', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-    const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
+    const open = () => openWritableVault({ folder: './disk/vault' }, { path: (path) => resolve(folder, path) });
     try {
       await withSmallDisk(join(folder, 'disk'), '1m', async () => {
         await (await open()).putOnce(FORMAT_KEY, new Uint8Array([1]));
@@ -80,7 +80,7 @@ describeWithMount('a vault on a disk of its own', () => {
 
   test('a new vault is created if the same disk is empty', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-    const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
+    const open = () => openWritableVault({ folder: './disk/vault' }, { path: (path) => resolve(folder, path) });
     try {
       await withSmallDisk(join(folder, 'disk'), '1m', async () => {
         await (await open()).putOnce(FORMAT_KEY, new Uint8Array([1]));

@@ -73,7 +73,7 @@ export async function runSetBackupLocally(
   await restartStoppedNodesOrWarn(ctx, clock, warn);
   const run = buildBackupRunInput(ctx, prepared, request.slot, request.reason);
   const { folder: vaultFolder } = ctx.config.vault;
-  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, run.node, request.slot);
   const oldNode = await findReplacedNodeAddressWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);

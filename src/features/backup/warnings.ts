@@ -9,6 +9,7 @@ import type { Vault } from '../../core/vault.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
+import { getBucketSettings } from '../../stores/kinds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
@@ -87,12 +88,14 @@ function isLocalNode({ node, databases }: PreparedNode, isLocalHost: (host: stri
 const REMOTE_COMMANDS = ['kubectl', 'ssh', 'oc'];
 
 async function isLocalVault(
-  { folder, s3 }: VaultLocation,
+  location: VaultLocation,
   { path }: LoadedConfig,
   isLocalHost: (host: string) => boolean,
 ): Promise<boolean> {
-  if (folder !== undefined) return !(await isNetworkMount(path(folder)));
-  return isLocalHost(URL.parse(s3?.endpoint ?? '')?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '');
+  if (location.folder !== undefined) return !(await isNetworkMount(path(location.folder)));
+  return isLocalHost(
+    URL.parse(getBucketSettings(location)?.endpoint ?? '')?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '',
+  );
 }
 
 /** Magic numbers of Linux (`statfs(2)`): NFS, SMB (three of them), Ceph. */

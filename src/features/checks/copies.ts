@@ -33,7 +33,7 @@ export const secondVaultCheck: Check = {
   run: async (ctx) => {
     const { secondVault } = ctx.config;
     if (secondVault === undefined) return [];
-    const second = await openVault(secondVault, ctx.path);
+    const second = await openVault(secondVault, ctx);
     const nodes = [...ctx.setNodes, ...ctx.chains, ...listChainCompanionNodes({ nodes: ctx.chains })];
     return mapConcurrent(nodes, async ({ name }) => {
       const found = await withTimeLimit(SECOND_VAULT_TIMEOUT_SECONDS, ctx.signal, async () => {

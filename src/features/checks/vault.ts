@@ -5,7 +5,7 @@ import { readFreeBytes } from '../../local/disk.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
-import { checkVaultLocationSuitability } from '../shared/vaults.ts';
+import { openStore } from '../shared/vaults.ts';
 import type { Check, CheckContext } from './check.ts';
 
 export const networkCheck: Check = {
@@ -26,8 +26,9 @@ export const networkCheck: Check = {
 export const vaultCheck: Check = {
   id: 'vault',
   title: 'vault',
-  run: async ({ vault, config, path }) => {
-    const isProbed = await checkVaultLocationSuitability(config.vault, path, true);
+  run: async (ctx) => {
+    const { vault, config } = ctx;
+    const isProbed = await (await openStore(config.vault, ctx)).probe(true);
     const format = await readVaultFormat(vault);
     if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed)];
     // `networkCheck` reports it.

@@ -1,4 +1,5 @@
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
+import { VAULT_KINDS } from '../../stores/kinds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { Environment } from '../shared/context.ts';
 
@@ -39,7 +40,8 @@ function redactText(text: string, secrets: readonly string[]): string {
 function redactUrl(url: string): string {
   if (url.startsWith('file:')) return url;
   // A vault's address in a bucket has only `region` and `endpoint` in its query, which commands need.
-  if (url.startsWith('s3:')) return url.replace(/(endpoint=https?(?::\/\/|%3A%2F%2F))[^&]*(@|%40)/i, `$1${MASK}$2`);
+  if (VAULT_KINDS.some(([, { scheme }]) => url.startsWith(`${scheme}:`)))
+    return url.replace(/(endpoint=https?(?::\/\/|%3A%2F%2F))[^&]*(@|%40)/i, `$1${MASK}$2`);
   const at = url.lastIndexOf('@');
   const withoutUser = at === -1 ? url : `${url.slice(0, url.indexOf('//') + 2)}${MASK}${url.slice(at)}`;
   const withoutQuery = withoutUser.replace(/([?&][^?&=]*=)[^&]+/g, `$1${MASK}`);

@@ -68,7 +68,7 @@ async function recordRdsKeysOrWarn(ctx: Context, node: SetNode, slot: Slot, { ke
   const { network, vault: location } = ctx.config;
   const at = toInstant(ctx.clock.now());
   try {
-    const vault = await openWritableVault(location, ctx.path);
+    const vault = await openWritableVault(location, ctx);
     const record = { format: 'ledgerhold/keys-seen/1', network, node: node.name, slot, at, keys: seen } as const;
     await recordSeenKeys(vault, await openSigner(ctx), record);
   } catch (error) {

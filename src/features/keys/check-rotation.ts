@@ -146,12 +146,12 @@ async function openAndSyncSecondVault(ctx: Context, node: SetNode, vault: Vault)
   if (location === undefined) return undefined;
   if (runsOnAws(ctx.config, node) && isSecondVaultCopiedOnAws(ctx.config)) {
     const remedy = 'It gets the backup within an hour. Then run `ledgerhold rotation status`.';
-    return { vault: await openVault(location, ctx.path), failure: { remedy } };
+    return { vault: await openVault(location, ctx), failure: { remedy } };
   }
-  const second = await openVault(location, ctx.path);
+  const second = await openVault(location, ctx);
   try {
-    const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx.path);
-    await copyMissingVaultObjects(vault, await openWritableVault(location, ctx.path), { signal: ctx.signal, janitor });
+    const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx);
+    await copyMissingVaultObjects(vault, await openWritableVault(location, ctx), { signal: ctx.signal, janitor });
     return { vault: second };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -39,7 +39,7 @@ export async function createAndEndorseNextSigningKey(
   ctx: Context,
   request: SigningKeyRequest,
 ): Promise<SigningKeyResult> {
-  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx);
   const current = await openCurrentSigner(ctx, vault);
   const next = await openOrCreateNextKey(ctx, request);
   const from = await current.fingerprint();

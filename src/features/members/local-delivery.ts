@@ -62,7 +62,7 @@ const SECOND_VAULT_TIMEOUT_MS = 10_000;
 async function findRunsOnlyInSecondVault({ vault, ctx }: OpenRegistry): Promise<VaultOutdated | undefined> {
   const { secondVault } = ctx.config;
   if (secondVault === undefined || isSecondVaultCopiedOnAws(ctx.config)) return undefined;
-  const second = await openVault(secondVault, ctx.path);
+  const second = await openVault(secondVault, ctx);
   const chains = await listVaultSubfolderNames(vault, 'chain');
   const comparing = mapConcurrent(chains, (node) => compareLog(vault, second, getNodeLogs(node).chain));
   const compared = await waitAtMost(comparing, SECOND_VAULT_TIMEOUT_MS, () => []).catch((error: unknown) => {

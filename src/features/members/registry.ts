@@ -17,8 +17,8 @@ export interface OpenRegistry extends CheckPorts {
 
 /** Opens the config's vault for writing, and initializes it if it is new. */
 export async function openOrInitializeMemberRegistry(ctx: Context): Promise<OpenRegistry> {
-  const { actor, clock, signal, config, path } = ctx;
-  const vault = await openWritableVault(config.vault, path);
+  const { actor, clock, signal, config } = ctx;
+  const vault = await openWritableVault(config.vault, ctx);
   await initOrAssertVaultNetwork(vault, config.network);
   return {
     ctx,

@@ -5,6 +5,7 @@ import { getReportPolicy } from '../../config/report-policy.ts';
 import { getLastCompletePeriod, type Period, type PeriodUnit } from '../../core/report/period.ts';
 import { type Report, ReportDocument } from '../../core/report/report.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
+import { isSameVault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { buildVaultReport } from '../../vault/reports/build.ts';
@@ -33,12 +34,12 @@ export async function buildReport(ctx: VaultContext, request: ReportRequest = {}
   const now = ctx.clock.now();
   const period = resolvePeriod(request, now, loaded?.config.timeZone ?? 'UTC');
   const vault = await ctx.openVault();
-  const second = loaded?.config.secondVault && (await openVault(loaded.config.secondVault, loaded.path));
+  const second = loaded?.config.secondVault && (await openVault(loaded.config.secondVault, loaded));
   ctx.report({ type: 'progress', message: `verifying the documents in ${vault.url}` });
   return buildVaultReport({
     vault,
     // A vault is not its own second copy.
-    second: second?.url === vault.url ? undefined : second,
+    second: second && isSameVault(second, vault) ? undefined : second,
     publicKeys: await ctx.readTrustedKeys(),
     policy: loaded && getReportPolicy(loaded.config),
     lookupProtocol: getProtocol,
@@ -108,7 +109,7 @@ export async function writeReport(ctx: VaultContext, request: WriteReportRequest
     paths.push(path);
   }
   if (owner === undefined || !store) return { report: document, files: paths, stored: null };
-  const vault = await openWritableVault(owner.config.vault, owner.path);
+  const vault = await openWritableVault(owner.config.vault, owner);
   await initOrAssertVaultNetwork(vault, owner.config.network);
   return { report: document, files: paths, stored: await storeReport(vault, name, files) };
 }

@@ -3,7 +3,7 @@ import { isSetNode } from '../../config/order.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import type { Vault } from '../../core/vault.ts';
+import { isSameVault, type Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { applyCatchUp } from '../../vault/catch-up/apply.ts';
 import { CatchUpRefused, type Copy, CopyOnOldBranch } from '../../vault/catch-up/branches.ts';
@@ -21,7 +21,7 @@ import { ErrorJson, toErrorJson } from '../shared/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openJanitor, openVault, openWritableVault, parseVaultLocation } from '../shared/vaults.ts';
+import { openJanitor, openVault, openVaultAt, openWritableVault } from '../shared/vaults.ts';
 
 export interface CatchUpRequest {
   /** Paths or URLs of copies. Default: the second vault and the members. */
@@ -64,7 +64,7 @@ export interface CatchUpResult extends Json<typeof CatchUpJson> {
 export async function catchUpVault(ctx: Context, request: CatchUpRequest): Promise<CatchUpResult> {
   const { config, clock, signal } = ctx;
   const dryRun = request.dryRun === true;
-  const vault = await (dryRun ? openVault : openWritableVault)(config.vault, ctx.path);
+  const vault = await (dryRun ? openVault : openWritableVault)(config.vault, ctx);
   const publicKeys = ctx.access.publicKey === undefined ? [] : await ctx.readTrustedKeys();
   const job = { ctx, request, publicKeys: [...publicKeys, ...(await readConfigPublicKeys(ctx))] };
   const target = { vault, location: config.vault };
@@ -87,14 +87,14 @@ export async function catchUpVault(ctx: Context, request: CatchUpRequest): Promi
 /** Lazily, because the second vault may bring members that the vault did not know. */
 async function* openCopies(ctx: Context, vault: Vault, named: readonly string[] | undefined): AsyncGenerator<Copy> {
   for (const location of named ?? []) {
-    const copy = await openVault(parseVaultLocation(location, ctx.resolvePath('.')), (path) => path);
+    const copy = await openVaultAt(ctx, location);
     if ((await copy.stat(FORMAT_KEY)) === undefined)
       throw new UsageError(`${copy.url} is not a vault`, 'A member’s copy is in PLACE/ledgerhold/NETWORK/MEMBER.');
     yield { vault: copy, isMember: false };
   }
   if (named !== undefined) return;
   const { secondVault } = ctx.config;
-  if (secondVault !== undefined) yield { vault: await openVault(secondVault, ctx.path), isMember: false };
+  if (secondVault !== undefined) yield { vault: await openVault(secondVault, ctx), isMember: false };
   const members = (await readMembers(vault)).members.map(({ value }) => value);
   const withCopies = members.filter(({ state, destination }) => state !== 'left' && destination !== null);
   if (withCopies.length === 0) return;
@@ -161,7 +161,7 @@ async function takeCopy(
   }
   const result = { url, state: 'newer', ...summarizePlan(plan) } as const;
   if (request.dryRun === true) return result;
-  const janitor = await openJanitor(location, ctx.path);
+  const janitor = await openJanitor(location, ctx);
   const onObject = createProgressReporter(ctx, 'copied');
   const fork = await applyCatchUp(plan, copy.vault, { vault, janitor, clock, signal, onObject });
   return { ...result, ...(fork !== undefined && { fork }) };
@@ -179,7 +179,7 @@ async function moveSecondVaultOffOldBranch(job: Job, vault: Vault, outcomes: Out
   const { secondVault: location } = job.ctx.config;
   if (location === undefined || !outcomes.some(({ result, error }) => result.fork || error instanceof CopyOnOldBranch))
     return;
-  const second = await openVault(location, job.ctx.path);
+  const second = await openVault(location, job.ctx);
   const copy = { vault: second, isMember: false };
   const dryJob = { ...job, request: { dryRun: true } };
   const { error } = await tryTakeCopy(dryJob, { vault, location: job.ctx.config.vault }, copy);
@@ -187,7 +187,7 @@ async function moveSecondVaultOffOldBranch(job: Job, vault: Vault, outcomes: Out
   const followed = await tryTakeCopy(job, { vault: second, location }, { vault, isMember: false });
   const state = followed.error === undefined ? 'old-branch' : 'failed';
   const outcome: Outcome = { ...followed, copy, result: { ...followed.result, url: second.url, state } };
-  const index = outcomes.findIndex(({ result }) => result.url === second.url);
+  const index = outcomes.findIndex((each) => isSameVault(each.copy.vault, second));
   outcomes[index === -1 ? outcomes.length : index] = outcome;
 }
 

@@ -6,7 +6,7 @@ import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { isSubscribedToChain, wantsChainFiles } from '../../core/members/delivery.ts';
 import type { Conflict, SavedBlocks, Survivor } from '../../core/restore/chain-plan.ts';
-import type { Vault } from '../../core/vault.ts';
+import { isSameVault, type Vault } from '../../core/vault.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import { toRpcEndpoint } from '../../protocols/ethereum/nodes/address.ts';
 import { type LiveNode, openLiveNode } from '../../protocols/ethereum/restore/live-node.ts';
@@ -17,7 +17,7 @@ import { resolveRpcAddressSecrets } from '../backup/chain/source.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { openVault, openVaultAt } from '../shared/vaults.ts';
 import { openBlockFile } from './apply/chain/block-file.ts';
 import { listSavedBlockFiles, saveSurvivorBlocks } from './apply/chain/saved-blocks.ts';
 import {
@@ -175,10 +175,10 @@ export async function compareVaultCopiesWithBackup(
   extraVaultLocations: readonly string[] = [],
 ): Promise<Survey> {
   const userNamed = await Promise.all(
-    extraVaultLocations.map((location) => openVault(parseVaultLocation(location, resolvePath('.')), (path) => path)),
+    extraVaultLocations.map((location) => openVaultAt({ resolvePath, findConfig }, location)),
   );
   const known = (await openSecondVaultAndMemberFolders(findConfig(), chain)).filter(
-    ({ url }) => ![chain.vault, ...userNamed].some((each) => each.url === url),
+    (vault) => ![chain.vault, ...userNamed].some((each) => isSameVault(each, vault)),
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
   const survivors = await mapConcurrent([...userNamed, ...known], (vault) => {
@@ -205,9 +205,7 @@ async function openSecondVaultAndMemberFolders(
       : [],
   );
   const second = findChainConfig(configured, chain) === undefined ? undefined : configured?.config.secondVault;
-  return configured === undefined || second === undefined
-    ? folders
-    : [await openVault(second, configured.path), ...folders];
+  return configured === undefined || second === undefined ? folders : [await openVault(second, configured), ...folders];
 }
 
 /** Throws `UsageError`, so that a survivor that the operator has named is not skipped because of a typo. */

@@ -79,20 +79,19 @@ export function createLedgerCommandPorts(
 }
 
 /** Opens the vaults to delete records from. As with retention, nothing is deleted in a second vault's bucket. */
-async function openVaultsForRecordDeletion(
-  { config: { vault: first, secondVault }, path }: LoadedConfig,
-  vault: Vault,
-): Promise<Deletion> {
-  const place = { vault, janitor: await openJanitor(first, path) };
-  const hidden = first.s3 === undefined ? [] : [`${vault.url}: hidden, until the bucket’s lifecycle rule deletes it`];
+async function openVaultsForRecordDeletion(loaded: LoadedConfig, vault: Vault): Promise<Deletion> {
+  const { vault: first, secondVault } = loaded.config;
+  const place = { vault, janitor: await openJanitor(first, loaded) };
+  const hidden =
+    first.folder !== undefined ? [] : [`${vault.url}: hidden, until the bucket’s lifecycle rule deletes it`];
   if (secondVault === undefined) return { places: [place], remains: hidden };
-  const second = await openVault(secondVault, path);
-  if (secondVault.s3 !== undefined)
+  const second = await openVault(secondVault, loaded);
+  if (secondVault.folder === undefined)
     return {
       places: [place],
       remains: [...hidden, `${second.url}: a copy. Only the bucket’s owner should delete there`],
     };
-  return { places: [{ vault: second, janitor: await openJanitor(secondVault, path) }, place], remains: hidden };
+  return { places: [{ vault: second, janitor: await openJanitor(secondVault, loaded) }, place], remains: hidden };
 }
 
 async function readFileWithSizeLimit(

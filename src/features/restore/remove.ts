@@ -35,7 +35,7 @@ export type RemoveResult = Json<typeof RemoveJson>;
 /** Drops databases that restores have left. Refuses any other database, and one that is in use. */
 export async function dropNamedLeftoverDatabases(ctx: Context, request: RemoveRequest): Promise<RemoveResult> {
   const { config } = ctx;
-  const vault = await openVault(config.vault, ctx.path);
+  const vault = await openVault(config.vault, ctx);
   const nodes = [...config.nodes, ...listChainCompanionNodes(config)].map(({ name }) => name);
   // A restore puts the node's name into the names of the databases that it leaves.
   const byNode = Map.groupBy(request.databases, (database) => nodes.find((node) => database.includes(`_${node}-`)));

@@ -35,7 +35,7 @@ export interface ResumedBackups {
 export async function unblockBackupsAfterRestore(ctx: Context, request: ResumeBackupsRequest): Promise<ResumedBackups> {
   const config = requireNamedOrOnlyNode(ctx.config, request.node);
   const node = config.name;
-  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx);
   const guard = await buildBackupGuardFromRestoreLog(vault, node);
   const implied = [...guard.implied, ...guard.doubted];
   const hasMoves = guard.moves.length + implied.length > 0;

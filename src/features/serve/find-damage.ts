@@ -42,16 +42,17 @@ export async function findDamage(
 
 async function putBackFiles(ctx: ServeContext, { damaged }: InspectedFiles): Promise<void> {
   const second = await openSecondVault(ctx);
-  const first = { vault: ctx.vault, janitor: await openJanitor(ctx.config.vault, ctx.path) };
+  const first = { vault: ctx.vault, janitor: await openJanitor(ctx.config.vault, ctx) };
   for (const file of damaged) {
     if (second !== undefined && (await putBackFile(file, second, first, ctx.signal)))
       logProgress(ctx, `${file.key} was put back from ${second.url}`);
   }
 }
 
-async function openSecondVault({ config: { secondVault }, path }: ServeContext) {
+async function openSecondVault(ctx: ServeContext) {
+  const { secondVault } = ctx.config;
   if (secondVault === undefined) return undefined;
-  const second = await openVault(secondVault, path);
-  if ((await second.stat(FORMAT_KEY)) === undefined) await assertDiskStillMounted(secondVault, path);
+  const second = await openVault(secondVault, ctx);
+  if ((await second.stat(FORMAT_KEY)) === undefined) await assertDiskStillMounted(secondVault, ctx.path);
   return second;
 }

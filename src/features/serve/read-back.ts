@@ -51,14 +51,14 @@ async function readBothVaults(
   assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, config.network);
   const signer = await openSigner(ctx);
   const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
-  const janitor = await openJanitor(config.vault, path);
+  const janitor = await openJanitor(config.vault, ctx);
   const ports = { vault, janitor, network: config.network, trust, signer, clock, signal };
   const { secondVault } = config;
   if (secondVault === undefined) return readBackNode(ports, request);
-  const second = { vault: await openVault(secondVault, path) };
+  const second = { vault: await openVault(secondVault, ctx) };
   // This machine should not have permission to delete from a second bucket.
   if (secondVault.folder === undefined) return readBackNode({ ...ports, second }, request);
-  const folder = { ...second, janitor: await openJanitor(secondVault, path) };
+  const folder = { ...second, janitor: await openJanitor(secondVault, ctx) };
   const read = (signal: AbortSignal) => readBackNode({ ...ports, second: folder, signal }, request);
   return withHangingDiskGuard(path(secondVault.folder), signal, read).catch(async (failure: unknown) => {
     if (!(failure instanceof VaultUnavailable)) throw failure;

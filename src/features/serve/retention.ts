@@ -110,9 +110,9 @@ export async function expireBackupsInSecondVault(
 export async function sweepUnfinishedFiles(ctx: ServeContext, location: VaultLocation): Promise<string[]> {
   // Writers of chains need no permission to delete in a bucket. Its lifecycle rule ends unfinished uploads.
   if (location.folder === undefined) return [];
-  const vault = await openVault(location, ctx.path);
+  const vault = await openVault(location, ctx);
   assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, ctx.config.network);
-  const janitor = await openJanitor(location, ctx.path);
+  const janitor = await openJanitor(location, ctx);
   const swept = await janitor.sweepUnfinished(new Date(ctx.clock.now().getTime() - SWEEP_GRACE_HOURS * 3_600_000));
   return swept === 0 ? [] : [`${formatCount(swept, 'unfinished file')} removed`];
 }
@@ -152,7 +152,7 @@ async function prepareRetention(
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });
-  const janitor = await openJanitor(location, ctx.path);
+  const janitor = await openJanitor(location, ctx);
   const folder = location.folder === undefined ? undefined : ctx.path(location.folder);
   const writing = folder === undefined ? vault : withReserveReleaseOnDiskFull(vault, folder);
   const ports = {

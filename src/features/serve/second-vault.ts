@@ -2,7 +2,7 @@ import type { VaultLocation } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import type { Vault } from '../../core/vault.ts';
+import { isSameVault, type Vault } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import { CopyDamaged, CopyRefused, copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
@@ -20,8 +20,8 @@ export async function createSecondVaultCopyStep(ctx: ServeContext): Promise<Slot
   const { vault } = ctx;
   const { secondVault } = ctx.config;
   if (secondVault === undefined) return undefined;
-  const second = await openVault(secondVault, ctx.path);
-  if (second.url === vault.url) {
+  const second = await openVault(secondVault, ctx);
+  if (isSameVault(second, vault)) {
     throw new UsageError(`vault and secondVault are both ${vault.url}`, 'Use another place for secondVault.');
   }
   const { folder } = secondVault;
@@ -63,14 +63,14 @@ async function copyAndExpire(
   signal: AbortSignal,
   nodes: readonly string[] | undefined,
 ): Promise<string[]> {
-  const second = await openWritableVault(location, ctx.path);
+  const second = await openWritableVault(location, ctx);
   const total = { objects: 0, bytes: 0 };
   const onObject = (_: string, size: number) => {
     total.objects += 1;
     total.bytes += size;
   };
   // This machine should not have permission to delete from a second bucket.
-  const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx.path);
+  const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx);
   const options = { signal, onObject, janitor };
   const copy = (to: Vault, only: readonly string[] | undefined) =>
     copyMissingVaultObjects(ctx.vault, to, { ...options, ...(only ? { nodes: only } : { recheck: 'documents' }) });

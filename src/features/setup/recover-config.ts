@@ -6,7 +6,8 @@ import type { Config, VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences } from '../../config/secrets.ts';
 import { formatConfig } from '../../config/without-secrets.ts';
 import { defineError } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
+import { isSameVault, type Vault } from '../../core/vault.ts';
+import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
 import { readStoredConfigs, type StoredConfig } from '../../vault/configs.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
@@ -80,11 +81,14 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const hasSigner = draft.signing.keyFile === undefined || existsSync(path(draft.signing.keyFile));
   const keys = hasSigner ? [] : await createSigningKeys(dirname(file));
   const signing = hasSigner ? draft.signing : { keyFile: './signing-key.pem' };
-  const isSecondVault = secondVault !== undefined && (await openVault(secondVault, path)).url === vault.url;
+  const storedLocation = await findStoredLocation([draft.vault, secondVault], vault, path);
+  const isSecondVault = secondVault !== undefined && storedLocation === secondVault;
+  const settings = getBucketSettings(location);
   const config = {
     ...draft,
-    vault: location.s3
-      ? { s3: { ...(await findSettings([draft.vault, secondVault], vault)), ...location.s3 } }
+    // The stored config says what an address cannot, such as the bucket's owner and its credentials.
+    vault: settings
+      ? withBucketSettings(location, { ...(storedLocation && getBucketSettings(storedLocation)), ...settings })
       : location,
     ...(secondVault && !isSecondVault && { secondVault }),
     signing: { ...signing, earlier: publicKeys.map(toFingerprint) },
@@ -112,7 +116,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
 
 /** The vault at this location, or the only one below it. Rejects with `UsageError`. */
 async function findVault(location: VaultLocation): Promise<{ location: VaultLocation; vault: Vault; network: string }> {
-  const vault = await openVault(location, (each) => each);
+  const vault = await openVault(location, { path: String });
   const format = await readVaultFormat(vault);
   if (format !== undefined) return { location, vault, network: format.network };
   const [only, ...others] = await listNestedVaultPrefixes(vault);
@@ -120,14 +124,21 @@ async function findVault(location: VaultLocation): Promise<{ location: VaultLoca
   if (others.length > 0)
     throw new UsageError(`${vault.url} has several vaults`, `Add one to the address: ${[only, ...others].join(', ')}.`);
   const append = (folder = '') => `${folder.replace(/(?<=[^/])$/, '/')}${only.slice(0, -1)}`;
-  const { folder, s3 } = location;
-  return findVault(s3 === undefined ? { folder: append(folder) } : { s3: { ...s3, prefix: append(s3.prefix) } });
+  if (location.folder !== undefined) return findVault({ folder: append(location.folder) });
+  return findVault(withBucketSettings(location, { prefix: append(getBucketSettings(location)?.prefix) }));
 }
 
-/** What the stored config says about this bucket and an address cannot, such as its owner. */
-async function findSettings(locations: readonly (VaultLocation | undefined)[], { url }: Vault) {
-  for (const each of locations) if (each?.s3 && (await openVault(each, (path) => path)).url === url) return each.s3;
-  return undefined;
+/** The location that is this vault. If none is on its server, one with its name: the server may have a new address. */
+async function findStoredLocation(
+  locations: readonly (VaultLocation | undefined)[],
+  vault: Vault,
+  path: (path: string) => string,
+): Promise<VaultLocation | undefined> {
+  const vaults = await Promise.all(locations.map(async (each) => each && openVault(each, { path })));
+  return (
+    locations[vaults.findIndex((each) => each && isSameVault(each, vault))] ??
+    locations[vaults.findIndex((each) => each?.url === vault.url)]
+  );
 }
 
 /** Undefined if the vault has no config. Rejects with `ConfigUnverified` or `UsageError`. */

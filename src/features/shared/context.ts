@@ -3,7 +3,7 @@ import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { LoadedConfig } from './config.ts';
 import { readConfigPublicKeys, readPublicKeys } from './signing-keys.ts';
-import { openVault, parseVaultLocation } from './vaults.ts';
+import { openVault, openVaultAt } from './vaults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -74,11 +74,10 @@ export function createVaultContext(
 ): VaultContext {
   let vault: Promise<Vault> | undefined;
   const openNamedOrConfiguredVault = async (): Promise<Vault> => {
-    if (access.vault !== undefined)
-      return openVault(parseVaultLocation(access.vault, base.resolvePath('.')), (path) => path);
+    if (access.vault !== undefined) return openVaultAt({ ...base, findConfig }, access.vault);
     const loaded = findConfig();
     if (loaded === undefined) throw new Error('a context needs a vault or a config');
-    return openVault(loaded.config.vault, loaded.path);
+    return openVault(loaded.config.vault, loaded);
   };
   const readTrustedKeys = async (): Promise<string[]> => {
     const { publicKey } = access;

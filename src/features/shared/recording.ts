@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
-import type { FileCheck, Vault } from '../../core/vault.ts';
+import { type FileCheck, getVaultId, isSameVault, type Vault } from '../../core/vault.ts';
 import { forwardVault } from '../../vault/forward.ts';
 import { toResultsByNode } from '../../vault/verify/file-checks.ts';
 import type { VaultContext } from './context.ts';
@@ -21,16 +21,16 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
   const watched = new Map<string, { readonly vault: Vault; readonly checks: FileCheck[] }>();
   const added: [string, Result][] = [];
   const watchVault = (vault: Vault): Vault => {
-    const entry = watched.get(vault.url) ?? { vault, checks: [] };
-    watched.set(vault.url, entry);
+    const entry = watched.get(getVaultId(vault)) ?? { vault, checks: [] };
+    watched.set(getVaultId(vault), entry);
     return { ...forwardVault(vault), onFileCheck: (check) => void entry.checks.push(check) };
   };
   const collectResults = async () => {
     const results = new Map<string, Result[]>();
     const append = (node: string, more: readonly Result[]) => results.set(node, (results.get(node) ?? []).concat(more));
-    const { url } = await ctx.openVault();
+    const first = await ctx.openVault();
     for (const { vault, checks } of watched.values())
-      for (const [node, more] of await toResultsByNode(vault, vault.url === url ? 'first' : 'second', checks))
+      for (const [node, more] of await toResultsByNode(vault, isSameVault(vault, first) ? 'first' : 'second', checks))
         append(node, more);
     for (const [node, result] of added) append(node, [result]);
     return results;

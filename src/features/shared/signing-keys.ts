@@ -110,6 +110,6 @@ const LOST_KEY_REMEDY = `If the earlier key is lost, name its public key (file o
 
 /** The problem with the signing key as a warning, if there is one. `vault`: default: the config's. */
 export async function listSigningKeyWarnings(ctx: LoadedConfig, vault?: Vault): Promise<string[]> {
-  const problem = await findSigningKeyMismatch(ctx, vault ?? (await openVault(ctx.config.vault, ctx.path)));
+  const problem = await findSigningKeyMismatch(ctx, vault ?? (await openVault(ctx.config.vault, ctx)));
   return problem === undefined ? [] : [`${problem.text}. ${problem.remedy}`];
 }

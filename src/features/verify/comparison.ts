@@ -22,7 +22,7 @@ import { addFindingsAndRecomputeStatus, type VerifyReport } from '../../vault/ve
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { openVaultAt, parseVaultLocation } from '../shared/vaults.ts';
 
 export interface ComparisonRequest {
   /** A file with the manifests of the last verification. It shows removed ones, and is updated after a success. */
@@ -152,7 +152,7 @@ async function readManifestLogsFromVaultOrFile(
     );
   }
   if (location.folder === undefined || stats?.isDirectory() === true) {
-    const vault = await openVault(location, (path) => path);
+    const vault = await openVaultAt(ctx, address);
     return {
       where: vault.url,
       ...(await verifyChainManifestsOfOtherCopy(vault, { network, trust, signal: ctx.signal })),

@@ -29,7 +29,7 @@ export async function verifySecondVault(
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const location = loaded?.config.secondVault;
   if (loaded === undefined || location === undefined) return undefined;
-  const opened = await openVault(location, loaded.path);
+  const opened = await openVault(location, loaded);
   const second = ctx.watchVault?.(opened) ?? opened;
   const about = second.url;
   const skip = (level: Finding['level'], code: string, text: string): SecondVaultReport => {

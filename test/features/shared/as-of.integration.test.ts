@@ -59,7 +59,7 @@ afterAll(async () => {
 const locate = (text = address) => parseVaultLocation(text, '/');
 
 test('viewed as of a key theft, the vault has only earlier backups, and they verify', async () => {
-  const vault = await openVault(locate(), String);
+  const vault = await openVault(locate(), { path: String });
   expect([await listManifestSeqs(whole, 'toy-1'), await listManifestSeqs(vault, 'toy-1')]).toEqual([
     [1, 2, 3],
     [1, 2],
@@ -75,9 +75,11 @@ test('viewed as of a key theft, the vault has only earlier backups, and they ver
 
 test('a vault viewed as of a past time is read-only', async () => {
   const refused = { name: 'VaultReadOnly' };
-  await expect((await openVault(locate(), String)).putOnce('a', new Uint8Array())).rejects.toMatchObject(refused);
-  await expect(openWritableVault(locate(), String)).rejects.toMatchObject(refused);
-  await expect(openJanitor(locate(), String)).rejects.toMatchObject(refused);
+  await expect((await openVault(locate(), { path: String })).putOnce('a', new Uint8Array())).rejects.toMatchObject(
+    refused,
+  );
+  await expect(openWritableVault(locate(), { path: String })).rejects.toMatchObject(refused);
+  await expect(openJanitor(locate(), { path: String })).rejects.toMatchObject(refused);
 });
 
 test('a printed address keeps the time, and a time that cannot be read is refused', () => {

@@ -37,7 +37,7 @@ export async function runChainOnAws(
   const executions = createDeploymentExecutionsClient(deployment, getChainMachineName(network, name));
   const run = ChainRun.parse({ network, node: name, protocol, slot, reason });
   const { execution, output } = await startExecutionAndAwaitOutput(ctx, run, executions);
-  const vault = await openVault(ctx.config.vault, ctx.path);
+  const vault = await openVault(ctx.config.vault, ctx);
   const result = await readSealedChainResult(vault, run, ChainWorkflowOutput.parse(output));
   // Only the chain's nodes know its current height, and this machine may be unable to reach them.
   return { ...result, left: hasReachedFilesPerRunLimit(result.manifest.value) ? undefined : 0, execution };

@@ -47,7 +47,7 @@ export async function runChainBackupLocally(
 ): Promise<ChainResult> {
   const { network } = ctx.config;
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
-  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, node.name, slot);
   const source = await addSealCheckIfGenesisConfigured(
     await openConfiguredChain(ctx, node, { clock, warn }),

@@ -33,8 +33,9 @@ export interface ChainScheduleRequest {
   readonly timesADay?: ChainSettings['timesADay'] | undefined;
 }
 
-export async function listChainSchedules({ config, path }: Context): Promise<ChainSchedules> {
-  const vault = await openVault(config.vault, path);
+export async function listChainSchedules(ctx: Context): Promise<ChainSchedules> {
+  const { config } = ctx;
+  const vault = await openVault(config.vault, ctx);
   const nodes = await Promise.all(
     config.nodes.filter(isChainNode).map((node) => readStoredOrInitialSchedule(vault, node)),
   );
@@ -57,7 +58,7 @@ export async function setChainSchedule(ctx: Context, request: ChainScheduleReque
   if (enabled === undefined && timesADay === undefined) {
     throw new UsageError('no setting is given', 'Give --enable, --disable or --times-a-day.');
   }
-  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx);
   await initOrAssertVaultNetwork(vault, network);
   const ports = { vault, clock: ctx.clock, network, by: `${ctx.actor}@${hostname()}` };
   await updateChainSettings(ports, node.name, getInitialChainSettings(node), { enabled, timesADay });

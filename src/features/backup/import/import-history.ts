@@ -60,7 +60,7 @@ export interface ImportedHistory {
 export async function importHistory(ctx: Context, request: ImportHistoryRequest): Promise<ImportedHistory> {
   const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isChainNode(node)) throw new UsageError(`${node.name} is not a chain`, 'Name a node of protocol ethereum.');
-  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx);
   const { entries, leftOut } = await readCanonicalHistoryEntries(ctx.resolvePath(request.historyFile));
   const { network } = ctx.config;
   await initOrAssertVaultNetwork(vault, network);

@@ -26,7 +26,7 @@ export async function runBackupOnAws(
   request: BackupRequest,
 ): Promise<BackupResult & { readonly execution: string }> {
   const executions = await openExecutionsClientForNode(ctx.config, node.name);
-  const vault = await openVault(ctx.config.vault, ctx.path);
+  const vault = await openVault(ctx.config.vault, ctx);
   // The restore log is checked here too, because a stack deployed by an earlier release does not check it itself.
   const addresses = listDeployedSourceAddresses(ctx.config, node);
   const guard = await readOrWarn(ctx, 'the log of restores', () => buildBackupGuardFromRestoreLog(vault, node.name));

@@ -1,22 +1,25 @@
-import type { Config } from '../../../config/schema.ts';
+import type { BucketAddress } from '../../../aws/open.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { toStoreSources } from '../../shared/vaults.ts';
 import type { Check } from '../check.ts';
 
 /** Reads the settings of a bucket. Rejects with `VaultUnavailable` if this user may not read them. */
 export type BucketInspector = (
-  address: NonNullable<Config['vault']['s3']>,
+  address: BucketAddress,
 ) => Promise<{ readonly ownedAsExpected: boolean; readonly versions: boolean; readonly locks: boolean }>;
 
 /** Checks that the vault's bucket belongs to the account, is versioned, and has Object Lock if a deployment needs it. */
 export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>): Check => ({
   id: 'bucket',
   title: 'vault’s bucket',
-  run: async ({ config }) => {
+  run: async (ctx) => {
+    const { config } = ctx;
     const { s3 } = config.vault;
     if (s3 === undefined) return [];
     const account = s3.account ?? config.aws?.account;
     const inspect = await loadInspector();
-    const found = await inspect(account === undefined ? s3 : { ...s3, account });
+    const { toCredentialsReader } = await import('../../../stores/s3/open.ts');
+    const found = await inspect({ ...s3, ...toCredentialsReader(s3, toStoreSources(ctx)), account });
     if (!found.ownedAsExpected) return [toWrongOwnerFinding(s3.bucket, String(account))];
     return [
       ...(account === undefined ? [] : [toOkFinding(`${s3.bucket} belongs to account ${account}`)]),

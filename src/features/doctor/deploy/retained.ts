@@ -48,7 +48,7 @@ export const createRetainedResourcesCheck = (ports: RetainedPorts): DeployCheck 
 });
 
 export const retainedCheck = createRetainedResourcesCheck({
-  open: (s3) => openVault({ s3 }, (path) => path),
+  open: (s3) => openVault({ s3 }, { path: String }),
   isDeployed: async (network, region) => {
     const { isVaultStackDeployed, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
     return isVaultStackDeployed(createKmsSecretsSfnClients(region), network);

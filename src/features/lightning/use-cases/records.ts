@@ -35,7 +35,7 @@ export async function exportDatabaseForInspection(
   ctx: BaseContext,
   { node, identity, ...request }: RecordsRequest,
 ): Promise<ExportedRecords> {
-  const vault = await openVault(parseVaultLocation(request.vault, ctx.resolvePath('.')), ctx.resolvePath);
+  const vault = await openVault(parseVaultLocation(request.vault, ctx.resolvePath('.')), { path: ctx.resolvePath });
   const decrypt = await openDecryption(ctx, identity);
   const newest = await readNewestEntry({ vault, node });
   if (newest === undefined || decrypt === undefined)

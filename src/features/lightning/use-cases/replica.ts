@@ -75,7 +75,7 @@ async function buildVaultOptions(
   const signer = await createKeyFileSigner(join(folder, 'key.pem'));
   return {
     writer: {
-      vault: await openWritableVault(parseVaultLocation(vault, ctx.resolvePath('.')), ctx.resolvePath),
+      vault: await openWritableVault(parseVaultLocation(vault, ctx.resolvePath('.')), { path: ctx.resolvePath }),
       signer,
       encryption: createAgeEncryption(recipient),
       clock: ctx.clock,

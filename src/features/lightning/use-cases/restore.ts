@@ -80,7 +80,7 @@ function assertSpoolMatchesReplicaPin(spoolsFolder: string, { settings }: LocalN
 }
 
 async function openVaultSource(ctx: BaseContext, url: string, { settings }: LocalNode): Promise<RestoreSource> {
-  const vault = await openVault(parseVaultLocation(url, ctx.resolvePath('.')), ctx.resolvePath);
+  const vault = await openVault(parseVaultLocation(url, ctx.resolvePath('.')), { path: ctx.resolvePath });
   const location = { vault, node: settings.node, signedBy: settings.replica?.pin ?? '' };
   const readNewestVaultVersion = async () => {
     const entry = await readNewestEntry(location);

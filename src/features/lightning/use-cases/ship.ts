@@ -63,7 +63,9 @@ export async function shipToVault(
     );
   const signer = await createKeyFileSigner(join(folder, 'key.pem'));
   const encryption = createAgeEncryption(request.recipient);
-  const vault = await openWritableVault(parseVaultLocation(request.vault, ctx.resolvePath('.')), ctx.resolvePath);
+  const vault = await openWritableVault(parseVaultLocation(request.vault, ctx.resolvePath('.')), {
+    path: ctx.resolvePath,
+  });
   const writer = { vault, node, signer, encryption, clock: ctx.clock };
   const signedBy = await signer.fingerprint();
   const warn = (message: string) => ctx.report({ type: 'warning', message });

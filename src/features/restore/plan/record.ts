@@ -113,7 +113,7 @@ async function appendMissingRestoreEntries(
   if (partsToRecord.length === 0) return;
   const digest = sha256(toCanonicalBytes(plan));
   try {
-    const vault = await openWritableVault(ctx.config.vault, ctx.path);
+    const vault = await openWritableVault(ctx.config.vault, ctx);
     for (const [node, parts] of Map.groupBy(partsToRecord, (each) => each.node)) {
       const recorded = await listRecordedComponents(vault, node, digest, act);
       const missing = parts.filter(({ database }) => !recorded.has(database.component));

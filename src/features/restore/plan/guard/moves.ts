@@ -117,7 +117,7 @@ export async function recordAddressesReplacedByFailover(
 ): Promise<void> {
   if (promoted.length === 0) return;
   await warnOnFailure(ctx, UNGUARDED, async () => {
-    const vault = await openWritableVault(ctx.config.vault, ctx.path);
+    const vault = await openWritableVault(ctx.config.vault, ctx);
     const digest = sha256(toCanonicalBytes(plan));
     for (const [node, parts] of Map.groupBy(promoted, (part) => part.node)) {
       const { moves } = await buildBackupGuardFromRestoreLog(vault, node);

@@ -1,0 +1,50 @@
+import { createFolderJanitor, createFolderVault } from '../../local/folder-vault.ts';
+import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
+import { assertRecordedDiskStillMounted, recordMountPoint } from '../../local/mounted.ts';
+import { assertFileSystemSupportsVault } from '../../local/probe-disk.ts';
+import { findStateFolders } from '../../local/state-folder.ts';
+import { FORMAT_KEY } from '../../vault/layout.ts';
+import type { StoreOpener, StoreSources } from '../kind.ts';
+
+type ToAbsolutePath = StoreSources['path'];
+
+/**
+ * What a command has seen in its folder vaults, by path. `serve` opens a vault anew for each run, and must not take one
+ * that has vanished for a new one. The key is the path resolver, which lives as long as the command's config.
+ */
+const seenByCommand = new WeakMap<ToAbsolutePath, Map<string, Set<string>>>();
+
+export const openStore: StoreOpener<string> = (folder, { path: toAbsolutePath }) => {
+  const path = toAbsolutePath(folder);
+  const seenByPath = seenByCommand.get(toAbsolutePath) ?? new Map<string, Set<string>>();
+  const seenNames = seenByPath.get(path) ?? new Set<string>();
+  seenByCommand.set(toAbsolutePath, seenByPath.set(path, seenNames));
+  return {
+    vault: createFolderVault(path, seenNames),
+    janitor: createFolderJanitor(path),
+    probe: () => probeFolder(folder, toAbsolutePath),
+  };
+};
+
+async function probeFolder(folder: string, toAbsolutePath: ToAbsolutePath): Promise<boolean> {
+  const target = toAbsolutePath(folder);
+  await assertFileSystemSupportsVault(target);
+  if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
+  await assertFolderStillMounted(folder, toAbsolutePath);
+  await assertOnlyVaultFiles(target);
+  // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.
+  const before = toAbsolutePath(`./${folder}`);
+  if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
+  throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${target}.`);
+}
+
+const findMountStateFolders = (toAbsolutePath: ToAbsolutePath) => findStateFolders(toAbsolutePath('.'), 'mounts');
+
+export const recordFolderMount = (folder: string, toAbsolutePath: ToAbsolutePath): Promise<void> =>
+  recordMountPoint(findMountStateFolders(toAbsolutePath).current, toAbsolutePath(folder));
+
+/** Rejects with `VaultUnavailable` if the folder was on a disk that is not mounted now. */
+export async function assertFolderStillMounted(folder: string, toAbsolutePath: ToAbsolutePath): Promise<void> {
+  const { current, others } = findMountStateFolders(toAbsolutePath);
+  for (const each of [current, ...others]) await assertRecordedDiskStillMounted(each, toAbsolutePath(folder));
+}

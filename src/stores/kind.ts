@@ -1,0 +1,40 @@
+import * as z from 'zod';
+import type { Vault, VaultJanitor } from '../core/vault.ts';
+import type { Secret } from '../protocols/values.ts';
+
+/** A kind of vault: its settings and its address. Loads no SDK, so that the config and the stacks can use it. */
+export interface VaultKind<Settings> {
+  readonly schema: z.ZodType<Settings>;
+  /** The scheme of its addresses, without the colon. */
+  readonly scheme: string;
+  /** The form of an address, for help and errors. */
+  readonly example: string;
+  /** The settings in an address, or undefined if a part is missing. Ignores parameters that it does not know. */
+  parseAddress(url: URL): Settings | undefined;
+  /** The reverse of `parseAddress`. An address never has credentials. */
+  formatAddress(settings: Settings, toAbsolutePath: (path: string) => string): string;
+}
+
+/** Resolves the paths and secrets in a vault's settings. */
+export interface StoreSources {
+  readonly path: (path: string) => string;
+  readonly readSecret: (secret: Secret) => Promise<string>;
+}
+
+/** What `openStore` in a kind's `open.ts` returns. Opening makes no request, and reads no secret. */
+export interface Store {
+  readonly vault: Vault;
+  readonly janitor: VaultJanitor;
+  /**
+   * Tests whether a vault can be here. False if no test write was made, as on AWS. With `retest`, a bucket that passed
+   * before is tested again. Rejects with `FolderTaken`, `VaultUnfit` or `VaultUnavailable`.
+   */
+  probe(retest: boolean): Promise<boolean>;
+}
+
+export type StoreOpener<Settings> = (settings: Settings, sources: StoreSources) => Store;
+
+export const AsOf = z.iso
+  .datetime({ offset: true, error: 'write a time with its zone, such as 2026-11-21T08:00:00Z' })
+  .optional()
+  .describe('After the theft of the signing key: ignore all that was written from this time on, and write nothing');

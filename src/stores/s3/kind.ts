@@ -1,0 +1,51 @@
+import * as z from 'zod';
+import { Secret } from '../../protocols/values.ts';
+import { formatBucketAddress, parseBucketSettings } from '../address.ts';
+import { AsOf, type VaultKind } from '../kind.ts';
+
+export const AwsAccount = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account in quotes' });
+
+export const S3Settings = z.strictObject({
+  bucket: z.string().min(3).max(63),
+  prefix: z.string().optional(),
+  region: z
+    .string()
+    .regex(/^[A-Za-z0-9-]{1,64}$/, {
+      error: 'write a Region, such as eu-central-1, or the name that your S3 server uses',
+    })
+    .optional(),
+  account: AwsAccount.optional().describe('Expected owner of the bucket, checked on every call'),
+  endpoint: z
+    .url({ protocol: /^https?$/ })
+    .optional()
+    .describe('Address of an S3 server other than AWS'),
+  pathStyle: z.boolean().optional().describe('Put the bucket into the path of the URL, which such servers often need'),
+  credentials: z
+    .strictObject({ accessKeyId: Secret, secretAccessKey: Secret })
+    .optional()
+    .describe('Default: those that the AWS SDK finds'),
+  asOf: AsOf,
+});
+export type S3Settings = z.infer<typeof S3Settings>;
+
+/** A bucket on Amazon S3, or on a server with its API. */
+export const s3: VaultKind<S3Settings> = {
+  schema: S3Settings,
+  scheme: 's3',
+  example: 's3://bucket/prefix',
+  parseAddress(url) {
+    if (url.hostname === '') return undefined;
+    const { region, endpoint, pathStyle } = Object.fromEntries(url.searchParams);
+    return {
+      bucket: url.hostname,
+      ...parseBucketSettings(url, url.pathname),
+      ...(region !== undefined && { region }),
+      ...(endpoint !== undefined && { pathStyle: pathStyle !== 'false' }),
+    };
+  },
+  formatAddress: ({ bucket, region, pathStyle, ...settings }) =>
+    formatBucketAddress(`s3://${bucket}`, settings, {
+      region,
+      ...(settings.endpoint && pathStyle === false && { pathStyle: 'false' }),
+    }),
+};

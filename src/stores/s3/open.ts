@@ -1,0 +1,34 @@
+import { type BucketAddress, createS3ClientAndVaultOptions } from '../../aws/open.ts';
+import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
+import { createS3Janitor, createS3Vault } from '../../aws/s3/vault.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
+import type { StoreOpener, StoreSources } from '../kind.ts';
+import type { S3Settings } from './kind.ts';
+
+export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
+  const options = createS3ClientAndVaultOptions({ ...settings, ...toCredentialsReader(settings, sources) });
+  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL } = process.env;
+  const server = normalizeServerUrl(settings.endpoint ?? AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL ?? '');
+  return {
+    vault: { ...createS3Vault(options), ...(server !== undefined && { server }) },
+    janitor: createS3Janitor(options),
+    probe: (retest) => testCompatibilityIfNotAws(options, retest),
+  };
+};
+
+/** The SDK asks again five minutes before credentials expire, so a running `serve` sees a rotated secret. */
+const CREDENTIALS_LIFETIME_MS = 10 * 60_000;
+
+export function toCredentialsReader(
+  { credentials }: Pick<S3Settings, 'credentials'>,
+  { readSecret }: StoreSources,
+): Pick<BucketAddress, 'readCredentials'> {
+  if (credentials === undefined) return {};
+  return {
+    readCredentials: async () => ({
+      accessKeyId: await readSecret(credentials.accessKeyId),
+      secretAccessKey: await readSecret(credentials.secretAccessKey),
+      expiration: new Date(Date.now() + CREDENTIALS_LIFETIME_MS),
+    }),
+  };
+}
