@@ -1,15 +1,22 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
 import {
-  AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
-  CreateMultipartUploadCommand,
   ListObjectsV2Command,
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { VaultUnfit } from '../../core/vault.ts';
-import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
-import { getNewObjectParams } from './commit.ts';
-import { awaitS3AndTranslateErrors, getHttpStatus } from './errors.ts';
+import { createS3BucketContext, getListPrefix, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
+import { awaitS3AndTranslateErrors, getHttpStatus, isS3OrNetworkError } from './errors.ts';
+import {
+  abortUploadIgnoringErrors,
+  beginUpload,
+  getCompleteUploadParams,
+  type Part,
+  splitAndUploadParts,
+} from './multipart.ts';
 import { listObjects, statObject } from './read.ts';
 import { putObjectOnce } from './write.ts';
 
@@ -36,8 +43,8 @@ export async function testCompatibilityIfNotAws(options: S3VaultOptions, retest 
   if (bucket.client.config.isCustomEndpoint !== true) return false;
   if (passedBefore && !retest) return true;
   await assertPutIsWriteOnce(bucket);
-  await assertMultipartIsWriteOnce(bucket);
-  await putObjectOnce(bucket, SECOND_TEST_KEY, buildCanaryBody('whether listings have all there is'));
+  if (await uploadInPartsOnce(bucket, FIRST_TEST_KEY)) throw createVaultUnfitError(bucket, OVERWRITES);
+  await uploadInPartsOnce(bucket, SECOND_TEST_KEY);
   await assertListingsComplete(bucket);
   await putObjectOnce(bucket, PASSED_KEY, buildCanaryBody('that a vault can be here'));
   return true;
@@ -67,27 +74,34 @@ async function assertConditionalPutWorks(bucket: S3Bucket, body: Uint8Array): Pr
   }
 }
 
-/** Some servers ignore If-None-Match when completing a multipart upload. Only an actual overwrite fails this test. */
-async function assertMultipartIsWriteOnce(bucket: S3Bucket): Promise<void> {
-  const { client } = bucket;
-  const target = getObjectParams(bucket, FIRST_TEST_KEY);
-  const tryMultipartOverwrite = async (): Promise<boolean> => {
-    const { UploadId } = await client.send(
-      new CreateMultipartUploadCommand(getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried')),
-    );
-    if (UploadId === undefined) return false;
-    const upload = { ...target, UploadId };
-    const part = { ...upload, PartNumber: 1, Body: buildCanaryBody('whether an upload in parts overwrites it') };
-    const { ETag } = await client.send(new UploadPartCommand(part));
-    const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
+/**
+ * Uploads in parts with the requests of a large backup. Resolves to false if the key is taken. Some servers lack these
+ * requests or their checksums, and some ignore If-None-Match in the last one.
+ */
+async function uploadInPartsOnce(bucket: S3Bucket, key: string): Promise<boolean> {
+  const body = Readable.from([buildCanaryBody('whether uploads in parts work')]);
+  const signal = AbortSignal.any([]);
+  const writeId = randomUUID();
+  try {
+    const upload = await beginUpload(bucket, key, writeId, signal);
     try {
-      await client.send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload, IfNoneMatch: '*' }));
-      return true;
+      const send = (part: Part) =>
+        awaitS3AndTranslateErrors(bucket, bucket.client.send(new UploadPartCommand({ ...upload, ...part })));
+      const sent = await splitAndUploadParts(body, () => 1024, signal, send);
+      const complete = new CompleteMultipartUploadCommand(getCompleteUploadParams(upload, sent));
+      return await tryCommitConditionalWrite(bucket, key, writeId, () => bucket.client.send(complete));
     } finally {
-      await client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
+      await abortUploadIgnoringErrors(bucket, upload);
     }
-  };
-  if (await tryMultipartOverwrite().catch(() => false)) throw createVaultUnfitError(bucket, OVERWRITES);
+  } catch (error) {
+    const { cause } = error as Error;
+    if (!isS3OrNetworkError(cause) || ![400, 405, 501].includes(getHttpStatus(cause) ?? 0)) throw error;
+    throw new VaultUnfit(
+      `the server of ${bucket.url} refuses uploads in parts with a CRC-32 of the whole object (${cause.name}): it takes no file above 16 MiB`,
+      'Use a server, or a version of it, that has them, or a vault in a folder.',
+      { cause },
+    );
+  }
 }
 
 /** Checks that listings return all new objects in order, honor a start key, and paginate correctly. */

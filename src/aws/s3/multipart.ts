@@ -84,6 +84,15 @@ export async function beginUploadIfKeyAbsent(
   signal: AbortSignal,
 ): Promise<Upload> {
   if ((await statObject(bucket, key)) !== undefined) throw new KeyTaken(key);
+  return beginUpload(bucket, key, writeId, signal);
+}
+
+export async function beginUpload(
+  bucket: S3Bucket,
+  key: string,
+  writeId: string,
+  signal: AbortSignal,
+): Promise<Upload> {
   const request = {
     ...getNewObjectParams(bucket, key, writeId),
     ChecksumAlgorithm: 'CRC32',

@@ -60,6 +60,15 @@ test.each([501, 400])(
   },
 );
 
+test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
+  'a server without %s is refused',
+  async (name) => {
+    otherwise((request, s3) => (request.operation === name ? { status: 501 } : s3(request)));
+    await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining('16 MiB') });
+  },
+);
+
+
 test('a server that denies every write is not blamed for lacking conditional writes', async () => {
   otherwise((request, s3) => (request.operation === 'PutObject' ? { status: 400 } : s3(request)));
   await expect(tried()).rejects.toMatchObject({ name: 'VaultUnavailable' });
