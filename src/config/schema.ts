@@ -272,6 +272,12 @@ export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nod
       'a chain’s components can be captured only by the machine that runs `serve`, not on AWS: remove `aws`';
     addIssue({ code: 'custom', path: ['nodes', index, 'components'], message });
   }
+  for (const [name, each] of Object.entries({ vault, secondVault })) {
+    if (aws === undefined || (each?.gcs ?? each?.azure) === undefined) continue;
+    const message =
+      'a deployment on AWS cannot write to Google or Azure: use `s3`, or remove `aws` and run `ledgerhold serve`';
+    addIssue({ code: 'custom', path: [name], message });
+  }
   const s3 = secondVault?.s3;
   for (const [name, each] of Object.entries({ vault: vault.s3, secondVault: s3 })) {
     const isDeployed = aws !== undefined && (name === 'vault' || each?.endpoint === undefined);

@@ -13,6 +13,8 @@ export interface VaultKind<Settings> {
   parseAddress(url: URL): Settings | undefined;
   /** The reverse of `parseAddress`. An address never has credentials. */
   formatAddress(settings: Settings, toAbsolutePath: (path: string) => string): string;
+  /** The command of the cloud's own tool that fetches the object at `url`. */
+  getDownloadCommand?(url: string, file: string): string[];
 }
 
 /** Resolves the paths and secrets in a vault's settings. */
@@ -38,3 +40,14 @@ export const AsOf = z.iso
   .datetime({ offset: true, error: 'write a time with its zone, such as 2026-11-21T08:00:00Z' })
   .optional()
   .describe('After the theft of the signing key: ignore all that was written from this time on, and write nothing');
+
+/** The settings that Google's and Azure's buckets share. An endpoint has no user or query, which could hold a secret. */
+export const BUCKET_FIELDS = {
+  prefix: z.string().optional(),
+  endpoint: z
+    .string()
+    .regex(/^https?:\/\/[^\s?#@]+$/, { error: 'write http:// or https:// and the server, without user or query' })
+    .optional()
+    .describe('Address of a private endpoint, another cloud of this maker, or an emulator'),
+  asOf: AsOf,
+};

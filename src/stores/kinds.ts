@@ -1,11 +1,13 @@
 import type * as z from 'zod';
 import type { BucketSettings } from './address.ts';
+import { azure } from './azure/kind.ts';
 import { folder } from './folder/kind.ts';
+import { gcs } from './gcs/kind.ts';
 import type { VaultKind } from './kind.ts';
 import { s3 } from './s3/kind.ts';
 
 /** Every kind of vault. Its name is its key in the config, and the folder that has its `kind.ts` and `open.ts`. */
-const KINDS = { folder, s3 };
+const KINDS = { folder, s3, gcs, azure };
 
 type KindName = keyof typeof KINDS;
 type Schemas = { [Name in KindName]: (typeof KINDS)[Name]['schema'] };
@@ -40,3 +42,7 @@ export const withBucketSettings = <Place extends Location>(location: Place, sett
   ...location,
   [getVaultKind(location).name]: { ...getBucketSettings(location), ...settings },
 });
+
+/** The command that fetches an object of a bucket into a file. Undefined for a path. */
+export const getDownloadCommand = (url: string, file: string): string[] | undefined =>
+  VAULT_KINDS.find(([, { scheme }]) => url.startsWith(`${scheme}://`))?.[1].getDownloadCommand?.(url, file);

@@ -14,6 +14,8 @@ describe('the address of a vault', () => {
     ['./vault', { folder: '/work-dir/vault' }],
     ['/mnt/vault', { folder: '/mnt/vault' }],
     ['file:///mnt/my%20vault', { folder: '/mnt/my vault' }],
+    ['gs://bucket/a', { gcs: { bucket: 'bucket', prefix: 'a' } }],
+    ['azure://acme/backups/a/b', { azure: { account: 'acme', container: 'backups', prefix: 'a/b' } }],
     ['s3://bucket', { s3: { bucket: 'bucket' } }],
     ['s3://bucket/a/b', { s3: { bucket: 'bucket', prefix: 'a/b' } }],
     ['s3://bucket/a?region=eu-central-1', { s3: { bucket: 'bucket', prefix: 'a', region: 'eu-central-1' } }],
@@ -23,7 +25,7 @@ describe('the address of a vault', () => {
     ],
   ])('%s', (text, location) => expect(parseVaultLocation(text, '/work-dir')).toEqual(location));
 
-  test.each(['http://bucket/x', 's3://', 's3:/bucket/x', 's3:bucket', 'file://host/x', 'gs://bucket'])(
+  test.each(['http://bucket/x', 's3://', 's3:/bucket/x', 's3:bucket', 'file://host/x', 'azure://account'])(
     '%s is refused',
     (text) => {
       expect(() => parseVaultLocation(text, '/work-dir')).toThrow(UsageError);

@@ -12,6 +12,7 @@ import { chooseImportMethod, type ImportMethod } from '../../protocols/ethereum/
 import { detectTesseraLinkSetting } from '../../protocols/ethereum/restore/private-state.ts';
 import { buildManualRestoreSteps } from '../../protocols/ethereum/restore/restore.ts';
 import { listStartSteps } from '../../protocols/ethereum/restore/start-steps.ts';
+import { getDownloadCommand } from '../../stores/kinds.ts';
 import type { ChainSet } from '../../vault/chain/chain-set.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
 import type { Environment, VaultContext } from '../shared/context.ts';
@@ -99,6 +100,7 @@ export async function planChainRestore(
     networkGenesis,
     work: `${datadir}-work`,
     getObjectLocation: createVaultKeyToPathOrUrlMapper(vault.url),
+    getDownloadCommand,
   };
   const gethHazard = client === 'geth' ? await describeGethHazard(binary, genesis, ctx.childEnv) : undefined;
   const plan: ChainRestorePlan = {

@@ -101,7 +101,7 @@ export async function createVersitygwAccount(
 }
 
 /** Waits for the first HTTP answer. */
-async function waitForServer(server: ChildProcess, endpoint: string, stop: () => Promise<void>): Promise<void> {
+export async function waitForServer(server: ChildProcess, endpoint: string, stop: () => Promise<void>): Promise<void> {
   const probe = async (): Promise<true | undefined> => {
     if (server.exitCode !== null) throw new Error(`versitygw ended with ${server.exitCode}`);
     const answer = await fetch(endpoint).catch(() => undefined);
@@ -116,7 +116,7 @@ async function waitForServer(server: ChildProcess, endpoint: string, stop: () =>
   }
 }
 
-async function stopProcess(server: ChildProcess): Promise<void> {
+export async function stopProcess(server: ChildProcess): Promise<void> {
   if (server.exitCode !== null || server.signalCode !== null) return;
   const ended = once(server, 'exit');
   server.kill();

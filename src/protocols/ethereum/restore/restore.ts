@@ -22,6 +22,8 @@ export interface ManualRestore extends ClientShell {
   readonly work: string;
   /** Returns the location of a vault object: a path, or `s3://bucket/key`. */
   readonly getObjectLocation: (key: string) => string;
+  /** The command that fetches an object from a bucket that is not on S3. */
+  readonly getDownloadCommand?: (location: string, file: string) => string[] | undefined;
 }
 
 /** Every command of a manual restore, in order, one file at a time. */
@@ -49,15 +51,16 @@ function buildFetchVerifyAndImportSteps(planned: PlannedChainFile, restore: Manu
   const { client, paths, work, getObjectLocation } = restore;
   const { file, start, end } = planned;
   const at = getObjectLocation(planned.key);
-  const remote = at.startsWith('s3://');
+  const remote = /^\w+:\/\//.test(at);
   const localPath = remote ? `${work}/${file.name}` : at;
+  const download = restore.getDownloadCommand?.(at, localPath) ?? ['aws', 's3', 'cp', at, localPath];
   const commands = CLIENT_COMMANDS[client];
   const plain = `${work}/blocks.rlp`;
   const canImportDirectly = commands.reads.includes(file.compression);
   const leftovers = [...(remote ? [localPath] : []), ...(canImportDirectly ? [] : [plain])];
   const blocks = `blocks ${start} to ${end}`;
   return [
-    ...(remote ? [{ run: formatShellLine(['aws', 's3', 'cp', at, localPath]), why: `${blocks}: fetch the file` }] : []),
+    ...(remote ? [{ run: formatShellLine(download), why: `${blocks}: fetch the file` }] : []),
     {
       run: `echo ${quoteShellArg(`${file.sha256}  ${localPath}`)} | sha256sum --check --strict -`,
       why: `${blocks}: check that the file is the sealed one`,

@@ -1,0 +1,57 @@
+import type * as Identity from '@azure/identity';
+import type * as Sdk from '@azure/storage-blob';
+import { splitIntoBlocks } from '../../vault/blocks.ts';
+import type { StoreOpener, StoreSources } from '../kind.ts';
+import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
+import type { AzureSettings } from './kind.ts';
+
+const REMEDY =
+  'Check the network, the names of account and container, and the key or the role Storage Blob Data Contributor.';
+
+/** 16 MiB, doubled after every 10,000 blocks. So a blob's 50,000 blocks hold 4.7 TiB. */
+const allocateBlock = (index: number) => Buffer.allocUnsafeSlow(2 ** (24 + Math.floor(index / 10_000)));
+
+export const openStore: StoreOpener<AzureSettings> = (settings, sources) =>
+  createObjectStore(`azure://${settings.account}/${settings.container}`, settings, REMEDY, () =>
+    connect(settings, sources),
+  );
+
+async function connect(settings: AzureSettings, { readSecret }: StoreSources): Promise<ObjectClient> {
+  const { account, credentials, endpoint = `https://${account}.blob.core.windows.net` } = settings;
+  const sdk = await importSdk<typeof Sdk>('@azure/storage-blob');
+  const accountKey = credentials ? await readSecret(credentials.accountKey) : process.env['AZURE_STORAGE_KEY'];
+  const credential = accountKey
+    ? new sdk.StorageSharedKeyCredential(account, accountKey)
+    : new (await importSdk<typeof Identity>('@azure/identity')).DefaultAzureCredential();
+  const container = new sdk.BlobServiceClient(endpoint, credential).getContainerClient(settings.container);
+  return {
+    async create(key, body, writeId, abortSignal) {
+      const blob = container.getBlockBlobClient(key);
+      const options = { conditions: { ifNoneMatch: '*' }, metadata: { writeid: writeId }, abortSignal };
+      if (body instanceof Uint8Array) return void (await blob.upload(body, body.length, options));
+      const ids: string[] = [];
+      for await (const block of splitIntoBlocks(body, allocateBlock, abortSignal)) {
+        // Writers of one key share its uncommitted blocks, so each uses ids of its own. All must have one length.
+        const id = btoa(`${writeId}${String(ids.length).padStart(6, '0')}`);
+        await blob.stageBlock(id, block, block.length, { abortSignal });
+        ids.push(id);
+      }
+      await blob.commitBlockList(ids, options);
+    },
+    readWriteId: async (key) => (await container.getBlobClient(key).getProperties()).metadata?.['writeid'],
+    async read(key, from, to) {
+      const { readableStreamBody } = await container
+        .getBlobClient(key)
+        .download(from, to - from, { maxRetryRequests: 3 });
+      return readableStreamBody as AsyncIterable<Uint8Array>;
+    },
+    async *list(prefix, _from, maxPageSize) {
+      for await (const { segment } of container.listBlobsFlat({ prefix }).byPage({ maxPageSize }))
+        for (const { name: key, properties } of segment.blobItems) {
+          const { contentLength: size = 0, lastModified: modifiedAt, accessTier } = properties;
+          yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true }) };
+        }
+    },
+    remove: async (key) => void (await container.getBlobClient(key).deleteIfExists()),
+  };
+}

@@ -1,0 +1,60 @@
+import { pipeline } from 'node:stream/promises';
+import type * as Sdk from '@google-cloud/storage';
+import { VaultUnavailable } from '../../core/vault.ts';
+import type { StoreOpener, StoreSources } from '../kind.ts';
+import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
+import type { GcsSettings } from './kind.ts';
+
+const REMEDY =
+  'Check the network, the name of the bucket, and that the credentials have the role Storage Object User on it.';
+
+/** The SDK holds one chunk in memory, to send it again after a fault. */
+const CHUNK_BYTES = 16 * 1024 * 1024;
+
+/** Without a key and a project, the SDK would look for default credentials even for an emulator. */
+const EMULATOR_LOGIN = { projectId: 'emulator', apiKey: 'emulator' };
+
+export const openStore: StoreOpener<GcsSettings> = (settings, sources) =>
+  createObjectStore(`gs://${settings.bucket}`, settings, REMEDY, () => connect(settings, sources));
+
+async function connect(
+  { bucket: name, endpoint, credentials }: GcsSettings,
+  { readSecret }: StoreSources,
+): Promise<ObjectClient> {
+  const { Storage } = await importSdk<typeof Sdk>('@google-cloud/storage');
+  // No token is sent without TLS.
+  const isEmulator = endpoint?.startsWith('http:') === true;
+  const bucket = new Storage({
+    ...(credentials && !isEmulator && { credentials: parseKey(await readSecret(credentials.serviceAccountKey)) }),
+    ...(endpoint !== undefined && { apiEndpoint: endpoint, useAuthWithCustomEndpoint: !isEmulator }),
+    ...(isEmulator && EMULATOR_LOGIN),
+  }).bucket(name);
+  return {
+    create(key, body, writeId, signal) {
+      const options = { preconditionOpts: { ifGenerationMatch: 0 }, metadata: { metadata: { writeId } } };
+      if (body instanceof Uint8Array) return bucket.file(key).save(Buffer.from(body), { ...options, resumable: false });
+      return pipeline(body, bucket.file(key).createWriteStream({ ...options, chunkSize: CHUNK_BYTES }), { signal });
+    },
+    readWriteId: async (key) => (await bucket.file(key).getMetadata())[0].metadata?.['writeId']?.toString(),
+    read: async (key, start, to) => bucket.file(key).createReadStream({ start, end: to - 1 }),
+    async *list(prefix, startOffset, maxResults) {
+      let query: Sdk.GetFilesOptions | undefined = { prefix, maxResults, ...(startOffset !== '' && { startOffset }) };
+      while (query) {
+        const [files, next]: Sdk.GetFilesResponse = await bucket.getFiles({ ...query, autoPaginate: false });
+        for (const { name: key, metadata } of files)
+          yield { key, size: Number(metadata.size ?? 0), modifiedAt: new Date(metadata.timeCreated ?? Number.NaN) };
+        query = next;
+      }
+    },
+    remove: async (key) => void (await bucket.file(key).delete({ ignoreNotFound: true })),
+  };
+}
+
+/** The parser's own error would quote the key. */
+function parseKey(text: string): NonNullable<Sdk.StorageOptions['credentials']> {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new VaultUnavailable('`credentials.serviceAccountKey` is not JSON', 'Give the key file as Google made it.');
+  }
+}

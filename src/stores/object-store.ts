@@ -1,0 +1,171 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { defineError, getErrorMessage, LedgerholdError } from '../core/errors.ts';
+import { normalizeServerUrl } from '../core/normalize-url.ts';
+import { KeyTaken, NoSuchKey, type StoredObject, type Vault, VaultUnavailable, VaultUnfit } from '../core/vault.ts';
+import { hashStream } from '../io/hash-stream.ts';
+import { withAbortSignal } from '../vault/blocks.ts';
+import { clampToHalfOpenRange, readSmallObject } from '../vault/get-small.ts';
+import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/keys.ts';
+import type { BucketSettings } from './address.ts';
+import type { Store } from './kind.ts';
+
+/** The calls of a cloud's SDK that a vault needs. Keys are whole names in the bucket. Each rejects with the SDK's error. */
+export interface ObjectClient {
+  /** Creates an object with `writeId` in its metadata. Rejects if the key is taken. A body that throws leaves nothing. */
+  create(
+    key: string,
+    body: Uint8Array | AsyncIterable<Uint8Array>,
+    writeId: string,
+    signal: AbortSignal,
+  ): Promise<void>;
+  readWriteId(key: string): Promise<string | undefined>;
+  /** Bytes `from` (included) to `to` (not included), which exist. */
+  read(key: string, from: number, to: number): Promise<AsyncIterable<Uint8Array>>;
+  /** In byte order. May leave out the keys before `from`. */
+  list(prefix: string, from: string, pageSize: number): AsyncIterable<StoredObject>;
+  remove(key: string): Promise<void>;
+}
+
+export const SdkMissing = defineError('SdkMissing', 'usage', (name: string, options?: ErrorOptions) => [
+  `this vault needs the package ${name}, which cannot be loaded`,
+  `Install it beside Ledgerhold: \`npm install ${name}\`, with --global if Ledgerhold is installed so.`,
+  options,
+]);
+
+/** Imports an optional peer dependency. The name is no literal, so that no bundle includes the package. */
+export const importSdk = <Sdk>(name: string): Promise<Sdk> =>
+  import(name).catch((cause: unknown) => Promise.reject(new SdkMissing(name, { cause })));
+
+/** A vault over an SDK. `connect` runs at the first request. `remedy` says which access the vault needs. */
+export function createObjectStore(
+  bucketUrl: string,
+  { prefix = '', endpoint }: BucketSettings,
+  remedy: string,
+  connect: () => Promise<ObjectClient>,
+): Store {
+  const folder = prefix.replace(/(?<=[^/])$/, '/');
+  const url = `${bucketUrl}/${folder}`;
+  const server = normalizeServerUrl(endpoint ?? '');
+  let client: ObjectClient | undefined;
+  const getClient = async () => (client ??= await connect());
+  const translate = (cause: unknown): unknown => {
+    // The next request reads the credentials again: they may have been rotated.
+    client = undefined;
+    if (cause instanceof LedgerholdError) return cause;
+    return new VaultUnavailable(`${url} refused: ${getErrorMessage(cause).split('\n')[0]}`, remedy, { cause });
+  };
+  const call = <T>(request: (client: ObjectClient) => Promise<T>): Promise<T> =>
+    getClient()
+      .then(request)
+      .catch((error: unknown) => Promise.reject(translate(error)));
+  async function* stream<T>(request: (client: ObjectClient) => AsyncIterable<T> | Promise<AsyncIterable<T>>) {
+    try {
+      yield* await request(await getClient());
+    } catch (error) {
+      throw translate(error);
+    }
+  }
+  async function* list(start: string, after = '', pageSize = 1000): AsyncGenerator<StoredObject> {
+    assertValidPrefix(start);
+    for await (const object of stream((sdk) => sdk.list(folder + start, after && folder + after, pageSize))) {
+      const key = object.key.slice(folder.length);
+      if (key > after && isValidKey(key)) yield { ...object, key };
+    }
+  }
+  /** By a listing, which tells a missing object from a missing bucket. */
+  async function stat(key: string): Promise<StoredObject | undefined> {
+    assertValidKey(key);
+    for await (const first of list(key, '', 1)) return first.key === key ? first : undefined;
+    return undefined;
+  }
+  /** After a lost response, the SDK's retry collides with our own object, so the stored write id decides. */
+  async function create(
+    key: string,
+    body: Parameters<ObjectClient['create']>[1],
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    assertValidKey(key);
+    const writeId = randomUUID();
+    try {
+      await call((sdk) => sdk.create(folder + key, body, writeId, signal));
+      return true;
+    } catch (error) {
+      signal.throwIfAborted();
+      if ((await stat(key)) === undefined) throw error;
+      return (await call((sdk) => sdk.readWriteId(folder + key))) === writeId;
+    }
+  }
+  const vault: Vault = {
+    url,
+    ...(server !== undefined && { server }),
+    putOnce: (key, body) => create(key, body, AbortSignal.any([])),
+    async writeOnce(key, body, aborted = AbortSignal.any([])) {
+      const failed = new AbortController();
+      const signal = AbortSignal.any([aborted, failed.signal]);
+      const hashed = hashStream(body);
+      let size = 0;
+      async function* copyChunks() {
+        try {
+          for await (const chunk of withAbortSignal(hashed.bytes, signal)) {
+            size += chunk.length;
+            if (chunk.length > 0) yield Buffer.from(chunk);
+          }
+        } catch (error) {
+          failed.abort(error);
+          throw error;
+        }
+      }
+      try {
+        signal.throwIfAborted();
+        if (!(await create(key, copyChunks(), signal))) throw new KeyTaken(key);
+        return { key, size, sha256: hashed.getDigest() };
+      } finally {
+        failed.abort();
+      }
+    },
+    get: (key, limit) => readSmallObject(vault.read, key, limit),
+    async *read(key, range) {
+      const object = await stat(key);
+      if (object === undefined) throw new NoSuchKey(key);
+      const { from, to } = clampToHalfOpenRange(object.size, range);
+      if (from === to) return;
+      let at = from;
+      for await (const chunk of stream((sdk) => sdk.read(folder + key, from, to))) {
+        at += chunk.length;
+        yield chunk;
+      }
+      if (at !== to)
+        throw new VaultUnavailable(`${url}${key} did not arrive completely`, 'Check the network; then run again.');
+    },
+    stat,
+    list: (start, after) => list(start, after),
+  };
+  const remove = async (key: string): Promise<boolean> => {
+    if ((await stat(key)) === undefined) return false;
+    await call((sdk) => sdk.remove(folder + key));
+    return true;
+  };
+  // Both clouds drop unfinished uploads after a week.
+  return { vault, janitor: { remove, sweepUnfinished: async () => 0 }, probe: (retest) => probeVault(vault, retest) };
+}
+
+const TEST_KEY = 'canary/vault/upload.txt';
+const PASSED_KEY = 'canary/vault/fit.txt';
+
+/** Tests that the upload of backups works, and that neither kind of write overwrites. */
+async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {
+  if (!retest && (await vault.stat(PASSED_KEY)) !== undefined) return true;
+  const body = Buffer.from('Written by Ledgerhold to see that a vault can be here.\n');
+  const upload = () =>
+    vault.writeOnce(TEST_KEY, Readable.from([body])).catch((error: unknown) => {
+      if (!(error instanceof KeyTaken)) throw error;
+    });
+  await upload();
+  if ((await upload()) !== undefined || (await vault.putOnce(TEST_KEY, body))) {
+    const message = `the server of ${vault.url} overwrites objects although it is asked not to: backups could be lost there`;
+    throw new VaultUnfit(message, 'Use a server that has conditional writes, or a vault in a folder.');
+  }
+  await vault.putOnce(PASSED_KEY, body);
+  return true;
+}
