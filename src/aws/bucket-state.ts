@@ -1,6 +1,6 @@
-import { GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBucketCommand } from '@aws-sdk/client-s3';
+import { GetBucketLifecycleConfigurationCommand, GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBucketCommand } from '@aws-sdk/client-s3';
 import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
-import { awaitS3AndTranslateErrors, callS3IgnoringError, getHttpStatus } from './s3/errors.ts';
+import { awaitS3AndTranslateErrors, callS3IgnoringError, getHttpStatus, hasErrorName, isS3OrNetworkError } from './s3/errors.ts';
 
 /** The bucket settings that determine whether a deleted object can be recovered. */
 export interface BucketProtectionSettings {
@@ -44,4 +44,20 @@ async function isOwnedByAnotherAccount(bucket: S3Bucket): Promise<boolean> {
     }
   };
   return !(await canHeadBucket(at)) && (await canHeadBucket({ Bucket: at.Bucket }));
+}
+
+/** Whether no lifecycle rule expires the vault's old versions. False if we may not read the rules. */
+export async function lacksVersionExpiry(options: S3VaultOptions): Promise<boolean> {
+  const { client, at, prefix } = createS3BucketContext(options);
+  try {
+    const { Rules = [] } = await client.send(new GetBucketLifecycleConfigurationCommand(at));
+    return !Rules.some(({ Status, NoncurrentVersionExpiration, Filter, Prefix }) => {
+      const start = Filter?.Prefix ?? Filter?.And?.Prefix ?? Prefix ?? '';
+      const overlaps = prefix.startsWith(start) || start.startsWith(prefix);
+      return Status === 'Enabled' && NoncurrentVersionExpiration !== undefined && overlaps;
+    });
+  } catch (error) {
+    if (!isS3OrNetworkError(error)) throw error;
+    return hasErrorName(error, 'NoSuchLifecycleConfiguration', 'NotImplemented');
+  }
 }

@@ -64,6 +64,8 @@ export interface MemberAddress {
   readonly wasSound?: boolean | undefined;
   /** The delivery role on AWS. Each member gets its own session of it. Other servers have no roles. */
   readonly roleArn?: string;
+  /** For a server other than AWS. Default: those that the SDK finds. */
+  readonly readCredentials?: BucketAddress['readCredentials'];
   /** Time limit in milliseconds for copying all parts of one object. Default: none. */
   readonly copyWithin?: number;
   /**
@@ -86,7 +88,7 @@ export function openS3Destination(
   const location = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
   const createClient = (purpose: DeliverySession['purpose'], clientRegion = region): S3Client => {
     if (roleArn === undefined)
-      return createMemberS3Client({ region: clientRegion, ...(endpoint === undefined ? {} : { endpoint }) });
+      return createMemberS3Client({ region: clientRegion, ...(endpoint === undefined ? {} : { endpoint }), ...(options.readCredentials && { credentials: options.readCredentials }) });
     const copied = purpose === 'read' ? undefined : source;
     return createDeliveryClient(
       createStsClient(options.source?.region),

@@ -5,7 +5,7 @@ import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
-import { AwsAccount } from '../stores/s3/kind.ts';
+import { AwsAccount, S3Settings } from '../stores/s3/kind.ts';
 import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
 import { explainAwsUnsupported } from './not-on-aws.ts';
@@ -55,11 +55,18 @@ const Member = z.union([
       account: AwsAccount,
       bucket: z.string().min(3).max(63).optional().describe('Not needed if the member registers it by the API'),
       region: Region.optional(),
+      endpoint: S3Settings.shape.endpoint,
+      credentials: S3Settings.shape.credentials,
+    })
+    .refine(({ endpoint, credentials }) => credentials === undefined || endpoint !== undefined, {
+      error: 'write `endpoint` too: on AWS, deliveries use a role and no credentials',
     })
     .refine(({ bucket, region }) => (bucket === undefined) === (region === undefined), {
       error: 'write both bucket and region, or neither if the member registers its bucket',
     }),
   z.strictObject({ ...memberCommon, folder: z.string().min(1) }),
+  z.strictObject({ ...memberCommon, gcs: LOCATION_SCHEMAS.gcs }),
+  z.strictObject({ ...memberCommon, azure: LOCATION_SCHEMAS.azure }),
 ]);
 
 const keep = z.int().min(1).max(10_000);

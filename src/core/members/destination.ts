@@ -25,8 +25,14 @@ export type BucketDestination = z.infer<typeof BucketDestination>;
 export const MemberDestination = z.discriminatedUnion('kind', [
   BucketDestination,
   z.strictObject({ kind: z.literal('folder'), path: z.string().startsWith('/') }),
+  /** A bucket at Google or Azure, by its address as a vault. Only operators can set it. */
+  z.strictObject({ kind: z.literal('store'), address: z.string() }),
 ]);
 export type MemberDestination = z.infer<typeof MemberDestination>;
+
+/** The URL of a member's files in a store. */
+export const getStoreUrl = (address: string, memberPrefix: string): string =>
+  decodeURIComponent(address.replace(/\/?(\?.*)?$/, '/')) + memberPrefix;
 
 /** Whether a delivery on AWS can reach the destination. The machine with the config delivers to all others. */
 export const isAwsBucketDestination = (destination: MemberDestination | null): destination is BucketDestination =>

@@ -1,3 +1,4 @@
+import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import { OperatorAccountMissing } from '../../core/members/destinations-on-aws.ts';
 import { MemberId } from '../../core/members/members.ts';
 import { runDestinationCheck } from '../../vault/members/check.ts';
@@ -28,7 +29,7 @@ export async function registerAndCheckMember(ctx: Context, request: AddMemberReq
   const previous = reusesDestination ? (await readMember(registry.vault, id))?.value.destination : undefined;
   const destination = previous ?? resolveDestination(ctx, id, options);
   if (destination.kind === 'folder') await assertSeparateFolder(registry, id, destination.path);
-  else if (destination.endpoint === undefined && getOperatorAwsAccount(ctx.config) === undefined)
+  else if (isAwsBucketDestination(destination) && getOperatorAwsAccount(ctx.config) === undefined)
     throw new OperatorAccountMissing(id);
   let member = await registerDestination(registry, id, destination, again);
   if (chainFiles !== undefined) member = await storeMemberAction(registry, member, { what: 'set', chainFiles });

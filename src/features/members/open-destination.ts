@@ -1,5 +1,11 @@
+import { createStoreDestination } from '../../vault/members/store-destination.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
+import { getMemberPrefix } from '../../core/names.ts';
+import { getStoreUrl } from '../../core/members/destination.ts';
+import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
+import { formatVaultLocation, openVault, parseVaultLocation, toStoreSources, type VaultSources } from '../shared/vaults.ts';
 import { getRegionIfUsedInNames } from '../../config/named-region.ts';
-import type { Config } from '../../config/schema.ts';
+import { type Config, type VaultLocation } from '../../config/schema.ts';
 import {
   createAccountMismatchFault,
   createDestinationFailingWithMissingRole,
@@ -16,10 +22,12 @@ import { UsageError } from '../shared/usage-error.ts';
 
 /** Returns a function that opens a member's folder or bucket. Opening makes no network calls. */
 export async function createDestinationOpener(
-  { config, path }: Pick<LoadedConfig, 'config' | 'path'>,
+  ctx: VaultSources & Pick<LoadedConfig, 'config'>,
   clock: Clock,
 ): Promise<CheckPorts['openDestination']> {
+  const { config, path } = ctx;
   // Loads the AWS SDK only for buckets.
+  const { toCredentialsReader } = await import('../../stores/s3/open.ts');
   const { openS3Destination } = await import('../../aws/open.ts');
   const { s3, folder } = config.vault;
   const files = folder === undefined ? undefined : new SealedFiles(path(folder));
@@ -27,6 +35,11 @@ export async function createDestinationOpener(
     if (destination === null) throw new UsageError(`${member} has no destination`, 'Register one: `members add`.');
     if (destination.kind === 'folder')
       return createFolderDestination(destination.path, network, member, { wasSound, files });
+    if (destination.kind === 'store') {
+      const prefix = getMemberPrefix(network, member);
+      const open = () => openMemberStore(ctx, member, destination.address, prefix);
+      return createStoreDestination(open, getStoreUrl(destination.address, prefix), wasSound);
+    }
     const listed = config.members?.find(({ id }) => String(id) === member);
     if (listed !== undefined && 'account' in listed && listed.account !== destination.account) {
       return createRefusingDestination(
@@ -35,7 +48,10 @@ export async function createDestinationOpener(
       );
     }
     const address = { destination, network, member, wasSound };
-    if (destination.endpoint !== undefined) return openS3Destination(address, clock);
+    if (destination.endpoint !== undefined) {
+      const own = listed !== undefined && 'account' in listed && normalizeServerUrl(listed.endpoint ?? '') === normalizeServerUrl(destination.endpoint) ? listed : {};
+      return openS3Destination({ ...address, ...toCredentialsReader(own, toStoreSources(ctx)) }, clock);
+    }
     const operatorAccount = getOperatorAwsAccount(config);
     if (operatorAccount === undefined) return createDestinationFailingWithMissingRole(member);
     // Only S3 on AWS can copy without overwriting. For other servers, this process uploads the bytes.
@@ -51,6 +67,22 @@ export async function createDestinationOpener(
     });
     return openS3Destination({ ...address, roleArn, ...(source && { source }) }, clock);
   };
+}
+
+/** The bucket at Google or Azure that the config has for a member. */
+export function findListedStore({ members }: Config, member: string): VaultLocation | undefined {
+  const listed = members?.find(({ id }) => String(id) === member);
+  if (listed === undefined || 'account' in listed || 'folder' in listed) return undefined;
+  const { id: _, enabled: __, ...location } = listed;
+  return location;
+}
+
+/** The registry has only the address. The config's credentials are used if it has the same one. */
+function openMemberStore(ctx: VaultSources & Pick<LoadedConfig, 'config'>, member: string, address: string, memberPrefix: string) {
+  const listed = findListedStore(ctx.config, member);
+  const location = listed && formatVaultLocation(listed, ctx.path) === address ? listed : parseVaultLocation(address, '/');
+  const folder = getBucketSettings(location)?.prefix?.replace(/(?<=[^/])$/, '/') ?? '';
+  return openVault(withBucketSettings(location, { prefix: folder + memberPrefix }), ctx);
 }
 
 /** The AWS account of the delivery role: the deployed network's account, or else the account of the vault's bucket. */

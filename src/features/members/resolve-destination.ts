@@ -1,10 +1,13 @@
+import { type VaultLocation } from '../../config/schema.ts';
+import { withBucketSettings } from '../../stores/kinds.ts';
+import { formatVaultLocation } from '../shared/vaults.ts';
 import { type BucketDestination, MemberDestination } from '../../core/members/destination.ts';
 import { MemberId } from '../../core/members/members.ts';
 import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { getRegionPartition } from '../../core/partitions.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { getOperatorPartition } from './open-destination.ts';
+import { getOperatorPartition, findListedStore } from './open-destination.ts';
 
 /** A folder, or the fields of a bucket. The member's entry in the config supplies what is absent. */
 export interface DestinationOptions {
@@ -38,9 +41,11 @@ export function resolveDestination(
     throw new UsageError(`--folder and --${flag} are given together`, remedy);
   }
   if (options.folder === '') throw new UsageError('--folder is empty', 'Name the folder for the files.');
-  if (options.endpoint !== undefined) assertEndpointIsBareOrigin(options.endpoint);
   const listed = config.members?.find((each) => each.id === memberId);
   const { folder, bucket, region, account, kmsKey, endpoint } = { ...listed, ...options };
+  if (endpoint !== undefined) assertEndpointIsBareOrigin(endpoint);
+  const store = other === undefined && folder === undefined ? findListedStore(config, memberId) : undefined;
+  if (store !== undefined) return toStoreDestination(ctx, store);
   const folderPath = options.bucket === undefined ? (options.folder ?? folder) : undefined;
   if (folderPath !== undefined) return { kind: 'folder', path: path(folderPath) };
   if (bucket === undefined || region === undefined || account === undefined) {
@@ -68,6 +73,15 @@ export function resolveDestination(
   if (data !== undefined) return data;
   const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
   throw new UsageError(`${memberId} cannot have this bucket: ${issues}`, 'Correct it.');
+}
+
+/** Throws `UsageError` for a vault's own bucket. */
+function toStoreDestination({ config, path }: LoadedConfig, store: VaultLocation): MemberDestination {
+  const formatBucket = (each: VaultLocation) =>
+    formatVaultLocation(each.folder === undefined ? withBucketSettings(each, { prefix: '' }) : each, path);
+  if ([config.vault, config.secondVault].some((each) => each && formatBucket(each) === formatBucket(store)))
+    throw new UsageError(`${formatBucket(store)} is a vault's own bucket`, 'Name a bucket that belongs to the member.');
+  return { kind: 'store', address: formatVaultLocation(store, path) };
 }
 
 /** Throws `UsageError` for a vault's own bucket, and for one in another AWS partition. The API refuses both, too. */

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { MemberDestination } from '../../core/members/destination.ts';
+import { type MemberDestination, getStoreUrl } from '../../core/members/destination.ts';
 import { Member } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
@@ -80,6 +80,7 @@ function verifyRegistryVersion(
 /** The address that receipts name for a registered destination. A folder's address is a path here. */
 function getDestinationAddress(destination: MemberDestination, network: string, member: string): string {
   const memberPrefix = getMemberPrefix(network, member);
+  if (destination.kind === 'store') return getStoreUrl(destination.address, memberPrefix);
   return destination.kind === 'bucket'
     ? `s3://${destination.bucket}/${memberPrefix}`
     : resolve(destination.path, memberPrefix);

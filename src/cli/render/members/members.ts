@@ -13,6 +13,7 @@ import type { MemberStatus } from '../../../vault/members/status.ts';
 
 export const formatDestination = ({ destination }: Pick<Member, 'destination'>): string => {
   if (destination === null) return 'no destination yet';
+  if (destination.kind === 'store') return destination.address;
   return destination.kind === 'folder'
     ? destination.path
     : `s3://${destination.bucket}, ${destination.region}, account ${destination.account}`;

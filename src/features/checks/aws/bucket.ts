@@ -9,7 +9,7 @@ export type BucketInspector = (
 ) => Promise<{ readonly ownedAsExpected: boolean; readonly versions: boolean; readonly locks: boolean }>;
 
 /** Checks that the vault's bucket belongs to the account, is versioned, and has Object Lock if a deployment needs it. */
-export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>): Check => ({
+export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>, lacksVersionExpiry?: (address: BucketAddress) => Promise<boolean>): Check => ({
   id: 'bucket',
   title: 'vault’s bucket',
   run: async (ctx) => {
@@ -19,11 +19,15 @@ export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>)
     const account = s3.account ?? config.aws?.account;
     const inspect = await loadInspector();
     const { toCredentialsReader } = await import('../../../stores/s3/open.ts');
-    const found = await inspect({ ...s3, ...toCredentialsReader(s3, toStoreSources(ctx)), account });
+    const address = { ...s3, ...toCredentialsReader(s3, toStoreSources(ctx)), account };
+    const found = await inspect(address);
     if (!found.ownedAsExpected) return [toWrongOwnerFinding(s3.bucket, String(account))];
+    // A deployment makes its own rule.
+    const grows = found.versions && config.aws === undefined && (await lacksVersionExpiry?.(address)) === true;
     return [
       ...(account === undefined ? [] : [toOkFinding(`${s3.bucket} belongs to account ${account}`)]),
       checkVersioning(s3.bucket, found.versions, config.aws !== undefined),
+      ...(grows ? [toEndlessVersionsFinding(s3.bucket)] : []),
       ...checkObjectLock(s3.bucket, found.locks, config.aws !== undefined),
     ];
   },
@@ -32,7 +36,14 @@ export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>)
 /** The `doctor` check of the vault's S3 bucket. The AWS SDK is imported only if the vault is a bucket. */
 export const bucketCheck = createBucketCheck(
   async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
+  async (address) => (await import('../../../aws/open-bucket.ts')).lacksVersionExpiryByAddress(address),
 );
+
+const toEndlessVersionsFinding = (bucket: string): CheckFinding =>
+  toWarnFinding(
+    `old versions in ${bucket} never expire, so retention frees no space`,
+    'Add a lifecycle rule with NoncurrentVersionExpiration, such as after 30 days.',
+  );
 
 const toWrongOwnerFinding = (bucket: string, account: string): CheckFinding =>
   toFailFinding(

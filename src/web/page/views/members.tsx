@@ -128,6 +128,7 @@ export const formatTotals = ({ files, bytes }: Member['totals']): string =>
 
 export function formatDestination(destination: Member['destination']): string {
   if (destination === null) return 'No destination yet';
+  if (destination.kind === 'store') return destination.address;
   return destination.kind === 'folder' ? destination.path : `s3://${destination.bucket}, ${destination.region}`;
 }
 
