@@ -1,6 +1,17 @@
-import { GetBucketLifecycleConfigurationCommand, GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBucketCommand } from '@aws-sdk/client-s3';
+import {
+  GetBucketLifecycleConfigurationCommand,
+  GetBucketVersioningCommand,
+  GetObjectLockConfigurationCommand,
+  HeadBucketCommand,
+} from '@aws-sdk/client-s3';
 import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
-import { awaitS3AndTranslateErrors, callS3IgnoringError, getHttpStatus, hasErrorName, isS3OrNetworkError } from './s3/errors.ts';
+import {
+  awaitS3AndTranslateErrors,
+  callS3IgnoringError,
+  getHttpStatus,
+  hasErrorName,
+  isS3OrNetworkError,
+} from './s3/errors.ts';
 
 /** The bucket settings that determine whether a deleted object can be recovered. */
 export interface BucketProtectionSettings {

@@ -88,7 +88,11 @@ export function openS3Destination(
   const location = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
   const createClient = (purpose: DeliverySession['purpose'], clientRegion = region): S3Client => {
     if (roleArn === undefined)
-      return createMemberS3Client({ region: clientRegion, ...(endpoint === undefined ? {} : { endpoint }), ...(options.readCredentials && { credentials: options.readCredentials }) });
+      return createMemberS3Client({
+        region: clientRegion,
+        ...(endpoint === undefined ? {} : { endpoint }),
+        ...(options.readCredentials && { credentials: options.readCredentials }),
+      });
     const copied = purpose === 'read' ? undefined : source;
     return createDeliveryClient(
       createStsClient(options.source?.region),

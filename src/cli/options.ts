@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 /** This option and the following ones are shared by the commands that read a vault. */
 export const VAULT_OPTION = [
   '--vault <url>',
-  'use this vault instead of the config’s: a path, file:///… or s3://bucket/prefix',
+  'use this vault instead of the config’s: a path, s3://bucket/prefix, gs://… or azure://…',
 ] as const;
 
 export const PUBLIC_KEY_OPTION = [

@@ -10,7 +10,7 @@ interface SdkError extends Error {
 }
 
 const CREDENTIALS_REMEDY =
-  'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose).';
+  'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose), or correct the bucket’s `credentials`.';
 const REGION_REMEDY = 'Write the region of the bucket into the configuration.';
 const NETWORK_REMEDY = 'Check the network, the proxy and the endpoint from this machine; then run again.';
 

@@ -1,24 +1,30 @@
-import { createStoreDestination } from '../../vault/members/store-destination.ts';
-import { normalizeServerUrl } from '../../core/normalize-url.ts';
-import { getMemberPrefix } from '../../core/names.ts';
-import { getStoreUrl } from '../../core/members/destination.ts';
-import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
-import { formatVaultLocation, openVault, parseVaultLocation, toStoreSources, type VaultSources } from '../shared/vaults.ts';
 import { getRegionIfUsedInNames } from '../../config/named-region.ts';
 import { type Config, type VaultLocation } from '../../config/schema.ts';
+import { getStoreUrl } from '../../core/members/destination.ts';
 import {
   createAccountMismatchFault,
   createDestinationFailingWithMissingRole,
   createRefusingDestination,
 } from '../../core/members/destinations-on-aws.ts';
 import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
+import { getMemberPrefix } from '../../core/names.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { getRegionPartition } from '../../core/partitions.ts';
 import type { Clock } from '../../core/ports.ts';
 import { createFolderDestination } from '../../local/members/folder-destination.ts';
 import { SealedFiles } from '../../local/members/sealed-files.ts';
+import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
+import { createStoreDestination } from '../../vault/members/store-destination.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import {
+  formatVaultLocation,
+  openVault,
+  parseVaultLocation,
+  toStoreSources,
+  type VaultSources,
+} from '../shared/vaults.ts';
 
 /** Returns a function that opens a member's folder or bucket. Opening makes no network calls. */
 export async function createDestinationOpener(
@@ -49,7 +55,12 @@ export async function createDestinationOpener(
     }
     const address = { destination, network, member, wasSound };
     if (destination.endpoint !== undefined) {
-      const own = listed !== undefined && 'account' in listed && normalizeServerUrl(listed.endpoint ?? '') === normalizeServerUrl(destination.endpoint) ? listed : {};
+      const own =
+        listed !== undefined &&
+        'account' in listed &&
+        normalizeServerUrl(listed.endpoint ?? '') === normalizeServerUrl(destination.endpoint)
+          ? listed
+          : {};
       return openS3Destination({ ...address, ...toCredentialsReader(own, toStoreSources(ctx)) }, clock);
     }
     const operatorAccount = getOperatorAwsAccount(config);
@@ -78,9 +89,15 @@ export function findListedStore({ members }: Config, member: string): VaultLocat
 }
 
 /** The registry has only the address. The config's credentials are used if it has the same one. */
-function openMemberStore(ctx: VaultSources & Pick<LoadedConfig, 'config'>, member: string, address: string, memberPrefix: string) {
+function openMemberStore(
+  ctx: VaultSources & Pick<LoadedConfig, 'config'>,
+  member: string,
+  address: string,
+  memberPrefix: string,
+) {
   const listed = findListedStore(ctx.config, member);
-  const location = listed && formatVaultLocation(listed, ctx.path) === address ? listed : parseVaultLocation(address, '/');
+  const location =
+    listed && formatVaultLocation(listed, ctx.path) === address ? listed : parseVaultLocation(address, '/');
   const folder = getBucketSettings(location)?.prefix?.replace(/(?<=[^/])$/, '/') ?? '';
   return openVault(withBucketSettings(location, { prefix: folder + memberPrefix }), ctx);
 }

@@ -1,13 +1,13 @@
 import { type VaultLocation } from '../../config/schema.ts';
-import { withBucketSettings } from '../../stores/kinds.ts';
-import { formatVaultLocation } from '../shared/vaults.ts';
 import { type BucketDestination, MemberDestination } from '../../core/members/destination.ts';
 import { MemberId } from '../../core/members/members.ts';
 import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { getRegionPartition } from '../../core/partitions.ts';
+import { withBucketSettings } from '../../stores/kinds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { getOperatorPartition, findListedStore } from './open-destination.ts';
+import { formatVaultLocation } from '../shared/vaults.ts';
+import { findListedStore, getOperatorPartition } from './open-destination.ts';
 
 /** A folder, or the fields of a bucket. The member's entry in the config supplies what is absent. */
 export interface DestinationOptions {

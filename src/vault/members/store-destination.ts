@@ -60,7 +60,9 @@ export function createStoreDestination(open: () => Promise<Vault>, url: string, 
 async function findFaults(store: Vault, wasSound: boolean): Promise<MemberFault[]> {
   if (wasSound && (await store.stat(CANARY)) === undefined) {
     const message = `${store.url} is not the place that was checked: its canary is missing`;
-    return [{ name: 'ANOTHER_FOLDER', message, remedy: 'Find out who emptied it. Then run `members add` with --again.' }];
+    return [
+      { name: 'ANOTHER_FOLDER', message, remedy: 'Find out who emptied it. Then run `members add` with --again.' },
+    ];
   }
   const text = Buffer.from('Written by Ledgerhold to see that deliveries can go here.\n');
   await store.putOnce(CANARY, text);

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import { type MemberDestination, getStoreUrl } from '../../core/members/destination.ts';
+import { getStoreUrl, type MemberDestination } from '../../core/members/destination.ts';
 import { Member } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';

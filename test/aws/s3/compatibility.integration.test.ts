@@ -68,7 +68,6 @@ test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
   },
 );
 
-
 test('a server that denies every write is not blamed for lacking conditional writes', async () => {
   otherwise((request, s3) => (request.operation === 'PutObject' ? { status: 400 } : s3(request)));
   await expect(tried()).rejects.toMatchObject({ name: 'VaultUnavailable' });

@@ -10,7 +10,7 @@ export function defineShip(command: Command, act: HandlerFactory): void {
   command
     .description('copy the changes of a replica on this machine to a vault, until stopped')
     .requiredOption('--node <name>', 'the node’s name on the replica')
-    .requiredOption('--vault <url>', 'a path, file:///… or s3://bucket/prefix')
+    .requiredOption('--vault <url>', 'a path, s3://bucket/prefix, gs://… or azure://…')
     .requiredOption('--recipient <age1...>', 'age recipients that can read it')
     .option('--folder <path>', 'the replica’s folder', 'lightning-replica')
     .option('--every <seconds>', 'the time between shipments', parseIntervalSeconds, 60)

@@ -9,7 +9,10 @@ export type BucketInspector = (
 ) => Promise<{ readonly ownedAsExpected: boolean; readonly versions: boolean; readonly locks: boolean }>;
 
 /** Checks that the vault's bucket belongs to the account, is versioned, and has Object Lock if a deployment needs it. */
-export const createBucketCheck = (loadInspector: () => Promise<BucketInspector>, lacksVersionExpiry?: (address: BucketAddress) => Promise<boolean>): Check => ({
+export const createBucketCheck = (
+  loadInspector: () => Promise<BucketInspector>,
+  lacksVersionExpiry?: (address: BucketAddress) => Promise<boolean>,
+): Check => ({
   id: 'bucket',
   title: 'vault’s bucket',
   run: async (ctx) => {

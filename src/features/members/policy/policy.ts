@@ -148,7 +148,10 @@ function selectNamedOrOnlyMember({ members = [] }: Config, requestedMemberId: st
     );
   }
   if (!('account' in found))
-    throw new UsageError(`the bucket of ${id} is not on S3`, 'It needs no policy: give us the role that a vault needs there.');
+    throw new UsageError(
+      `the bucket of ${id} is not on S3`,
+      'It needs no policy: give us the role that a vault needs there.',
+    );
   const { bucket, account, region } = found;
   return { id, bucket, account, region };
 }
