@@ -3,7 +3,7 @@ import { findSecretReferences, readSecret } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { Instant } from '../../core/names.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '../../core/vault.ts';
-import { assertFolderStillMounted, recordFolderMount } from '../../stores/folder/open.ts';
+import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMount } from '../../stores/folder/open.ts';
 import type { Store, StoreOpener, StoreSources } from '../../stores/kind.ts';
 import { ADDRESS_FORMS, getBucketSettings, getVaultKind, VAULT_KINDS, withBucketSettings } from '../../stores/kinds.ts';
 import { VaultReadOnly, viewVaultAsOf } from '../../vault/as-of.ts';
@@ -21,8 +21,9 @@ export const toStoreSources = ({ path, secrets }: VaultSources): StoreSources =>
     secrets === undefined ? Promise.reject(new Error('credentials need a config')) : readSecret(secret, secrets),
 });
 
-/** Loads only the code of this location's kind. Makes no request. */
+/** Loads the code of a bucket only if it is needed. Makes no request. */
 export async function openStore(location: VaultLocation, sources: VaultSources): Promise<Store> {
+  if (location.folder !== undefined) return openFolderStore(location.folder, toStoreSources(sources));
   const { name, settings } = getVaultKind(location);
   const module: { openStore: StoreOpener<unknown> } = await import(`../../stores/${name}/open.ts`);
   return module.openStore(settings, toStoreSources(sources));
