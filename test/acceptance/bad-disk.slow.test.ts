@@ -82,7 +82,7 @@ describeWithMounts('a vault on a disk of its own', () => {
     },
   );
 
-  test('mounted read-only, the run ends with 4, changes no byte, and the next run succeeds', async () => {
+  test('on a read-only mount, the run exits with 4 and changes nothing, and the next run succeeds', async () => {
     expect(mount('-o', 'remount,ro', disk)).toBe(true);
     try {
       const result = await backup('read-only');

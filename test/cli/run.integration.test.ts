@@ -50,7 +50,7 @@ describe('the command line', () => {
     ['a value that is none of the choices', ['backup', '--reason', 'boredom']],
     ['a missing argument', ['show']],
     ['an argument too many', ['sets', 'one', 'two']],
-  ])('%s ends with 2 and says what to do', async (_what, args) => {
+  ])('%s exits with 2 and says what to do', async (_what, args) => {
     const { exit, stdout, stderr } = await runCli(args, { cwd });
     expect(exit).toBe(2);
     expect(stdout).toBe('');
@@ -59,14 +59,14 @@ describe('the command line', () => {
     expect(result.json()).toMatchObject({ ok: false, code: 'USAGE_ERROR', error: { name: 'UsageError' } });
   });
 
-  test('a missing config ends with 2 and names the file', async () => {
+  test('a missing config exits with 2 and names the file', async () => {
     const { exit, stderr, json } = await runCli(['plan', '--config', 'gone.yaml', '--json'], { cwd });
     expect(exit).toBe(2);
     expect(stderr).toContain('gone.yaml');
     expect(json()).toMatchObject({ ok: false, code: 'CONFIG_MISSING', error: { remedy: expect.any(String) } });
   });
 
-  test('a bad config ends with 2 and lists each problem with line and column', async () => {
+  test('a bad config exits with 2 and lists each problem with line and column', async () => {
     await writeFile(join(cwd, 'bad.yaml'), 'netwrok: x\nvault: { folder: 3 }\n');
     const { exit, stderr, json } = await runCli(['backup', '--config', 'bad.yaml', '--json'], { cwd });
     expect(exit).toBe(2);

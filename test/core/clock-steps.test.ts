@@ -34,7 +34,7 @@ describe('after the clock was a year ahead', () => {
     expect(findLatestDueSlot(settings, 'UTC', NOW)).toEqual(new Date('2026-11-21T06:00:00Z'));
   });
 
-  test('read-back goes on with today', () => {
+  test('read-back continues with today’s date', () => {
     const newest = { day: toEpochDay(FUTURE), whole: true, at: FUTURE.toISOString() } as ReadBack;
     expect(isReadBackDue(newest, NOW)).toBe(true);
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));

@@ -104,7 +104,7 @@ describe('the newest start', () => {
     expect([longer.includes(first), longer.includes(second)]).toEqual([true, false]);
   });
 
-  test('is of the day before where the clocks leave midnight out, and of the week’s Monday', () => {
+  test('falls on the day before if the clocks skip midnight, and on Monday for a weekly schedule', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe(
       '2022-03-25T22:00:00.000Z',

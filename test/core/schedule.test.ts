@@ -38,7 +38,7 @@ describe('a schedule', () => {
     expect(day.map((at) => at.slice(8))).toEqual(['01T00:00', '02T00:00']);
   });
 
-  test('gives a day of 25 hours no second daily run, and an hourly one 25', () => {
+  test('a 25-hour day has one daily run, or 25 hourly ones', () => {
     // In Zurich, 25 October 2026 ends an hour later.
     const daily = instants(24 * HOUR, 'Europe/Zurich', '2026-10-23T22:00Z', '2026-10-27T00:00Z');
     expect(daily).toEqual(['2026-10-23T22:00', '2026-10-24T22:00', '2026-10-25T23:00', '2026-10-26T23:00']);

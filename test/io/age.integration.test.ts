@@ -106,7 +106,7 @@ describe('age encryption', () => {
     expect(() => createAgeDecryption(text)).toThrow(InvalidIdentity);
   });
 
-  test('what is not encrypted passes as it is', async () => {
+  test('unencrypted input passes through unchanged', async () => {
     expect(noEncryption.encoding).toBeUndefined();
     expect(await collect(noEncryption.filter({})(splitIntoChunks(createSampleBytes(100), 7)))).toEqual(
       createSampleBytes(100),

@@ -16,12 +16,15 @@ async function expectDigestAndSameBytes(bytes: Buffer, chunkBytes = 700_001): Pr
 describe('a hashed stream', () => {
   afterEach(() => void jest.restoreAllMocks());
 
-  test.each([0, 1, 2 * MIB, 2 * MIB + 1, 4 * MIB, 7 * MIB])('of %i bytes has their SHA-256', async (size) => {
-    const posted = jest.spyOn(Worker.prototype, 'postMessage');
-    await expectDigestAndSameBytes(LARGE.subarray(0, size));
-    await expectDigestAndSameBytes(LARGE.subarray(0, size), 5 * MIB);
-    expect(posted.mock.calls.length > 0).toBe(size > 2 * MIB);
-  });
+  test.each([0, 1, 2 * MIB, 2 * MIB + 1, 4 * MIB, 7 * MIB])(
+    'a stream of %i bytes gets the right SHA-256',
+    async (size) => {
+      const posted = jest.spyOn(Worker.prototype, 'postMessage');
+      await expectDigestAndSameBytes(LARGE.subarray(0, size));
+      await expectDigestAndSameBytes(LARGE.subarray(0, size), 5 * MIB);
+      expect(posted.mock.calls.length > 0).toBe(size > 2 * MIB);
+    },
+  );
 
   test('is not mixed with others, also if there are more streams than threads', async () => {
     const posted = jest.spyOn(Worker.prototype, 'postMessage');

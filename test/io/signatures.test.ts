@@ -45,7 +45,7 @@ describe('a public key', () => {
     ['another algorithm', pemOf(generateKeyPairSync('ed25519').publicKey)],
     ['text', 'hello'],
     ['nothing', ''],
-  ])('that is %s is refused', (_, pem) => {
+  ])('a key that is %s is refused', (_, pem) => {
     expect(() => computeKeyFingerprint(pem)).toThrow(NotAPublicKey);
   });
 });

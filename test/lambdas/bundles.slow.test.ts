@@ -129,7 +129,7 @@ describe('a bundle', () => {
     ]);
   });
 
-  test.each(Object.entries(LISTS))('of %s does not load without the list beside it', async (step, list) => {
+  test.each(Object.entries(LISTS))('the bundle of %s does not load without the member list', async (step, list) => {
     rmSync(listOf(step));
     try {
       expect(await inNode(step, `try { await bundle() } ${catchClause}`)).toEqual([

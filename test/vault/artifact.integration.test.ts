@@ -83,7 +83,7 @@ describe('an artifact', () => {
   );
 
   test.each(['zstd', 'gzip', 'none'] as const)(
-    'that was cut, lengthened or swapped is damaged (%s)',
+    'a truncated, extended or swapped file is damaged (%s)',
     async (compress) => {
       const artifact = await stored(createSampleBytes(100_000), { compress });
       const other = await stored(createSampleBytes(100_001), { compress });

@@ -106,15 +106,18 @@ describe('a restored copy', () => {
     expect(questions()).toHaveLength(1);
   });
 
-  test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])('of %s has a name that a Multi-AZ cluster may have', (name) => {
-    const { beside } = buildIsolatedRestoreTarget(
-      { ...target.snapshot, component: ComponentName.parse(name) },
-      DRILL_SUBNET,
-      sha256,
-    );
-    expect(beside).toMatch(/^[a-z]+(-[a-z0-9]+)+$/);
-    expect(beside.length).toBeLessThanOrEqual(52);
-  });
+  test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])(
+    'the copy of %s has a name that is valid for a Multi-AZ cluster',
+    (name) => {
+      const { beside } = buildIsolatedRestoreTarget(
+        { ...target.snapshot, component: ComponentName.parse(name) },
+        DRILL_SUBNET,
+        sha256,
+      );
+      expect(beside).toMatch(/^[a-z]+(-[a-z0-9]+)+$/);
+      expect(beside.length).toBeLessThanOrEqual(52);
+    },
+  );
 
   test('fails if the new password never takes effect', async () => {
     lambda.on(InvokeCommand).resolves(answer({ errorType: 'WrongPassword', errorMessage: 'no' }));

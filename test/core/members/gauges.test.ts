@@ -16,7 +16,7 @@ const member = (id: string, minutes: number | undefined, more: Partial<MeasuredM
 });
 const named = (...members: MeasuredMember[]) => measureLaggingMembers(members, now).map((each) => each.member);
 
-describe('members that are measured by name', () => {
+describe('members with their own metrics', () => {
   test('members more than an hour behind get their own metrics, the furthest behind first', () => {
     const off = member('off', 900, { environmentBackupTarget: false });
     expect(

@@ -51,7 +51,7 @@ describe('compose', () => {
     );
   });
 
-  test('gives up with what PostgreSQL has logged if it does not answer', () => {
+  test('fails with PostgreSQL’s log if the server does not answer', () => {
     standIn('docker', 'case "$2" in exec) exit 1;; logs) echo "no such user" >&2;; esac');
     standIn('sleep');
     expect(() => shell(ofNode(stepsIn('/').stop).slice(2))).toThrow('no such user');

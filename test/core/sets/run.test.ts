@@ -26,7 +26,7 @@ describe('the scheduled time of a run', () => {
     '2026-13-41T08:00:00Z',
     '2026-11-21',
     '2026-11-21T08:00:00',
-  ])('is refused by name when a schedule says %s', (slot) =>
+  ])('a schedule’s time of %s is refused', (slot) =>
     expect(() => slotOf(slot)).toThrow(
       expect.objectContaining({ name: 'NotASlot', message: expect.stringContaining(slot) }),
     ),

@@ -87,7 +87,7 @@ describe('the default', () => {
     expect(chooseDefaultRetention([])).toBeUndefined();
   });
 
-  test.each([1, 2, 3, 5, 10, 17])('lets %s validators go on, and raises no alarm', (count) => {
+  test.each([1, 2, 3, 5, 10, 17])('the default retention fits %s validators without an alarm', (count) => {
     const nodes = Array.from({ length: count }, () => validator);
     const keep = chooseDefaultRetention(nodes) ?? {};
     expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);

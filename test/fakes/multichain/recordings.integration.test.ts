@@ -117,7 +117,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
   const start = async (options: Partial<NodeOptions> & { chain: Chain }, like: Recording) =>
     await startNode({ password: extractPassword(like), ...options });
 
-  test('to calls of every form, good and bad', async () => {
+  test('for valid and invalid calls of every form', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 59);
     const protocol = read('03-protocol').filter(({ name }) => !LEFT_OUT.test(name));
@@ -140,7 +140,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(wallet.length).toBeGreaterThan(25);
   });
 
-  test('to imports, the good ones, the refused ones, and those that do less than they say', async () => {
+  test('for imports that succeed, are refused, or do less than they report', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 60);
     const imports = read('07-import').filter(({ name }) => !LEFT_OUT.test(name) && !name.startsWith('getaddresses'));

@@ -149,7 +149,7 @@ describe('the check before a start replaces', () => {
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: { version: STORED + 2 } });
   });
 
-  test('what a killed check has left, and does not overwrite the file that it kept', async () => {
+  test('the leftovers of a killed check, without overwriting the file that it kept', async () => {
     writeDatabase(STORED - 1);
     writeJournal(STORED - 1);
     renameSync(file, `${file}.old-crash`);

@@ -444,7 +444,7 @@ describeWithPostgres('restore apply', () => {
       vault,
     });
 
-  test('an interrupted undo goes on, also where each database has its own user', async () => {
+  test('an interrupted undo continues, even if each database has its own user', async () => {
     const { plan, options, admin } = await ownedBy('tenant_a', 'users');
     await admin.query(`CREATE ROLE tenant_b LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
     await admin.query('ALTER DATABASE users_participant OWNER TO tenant_b');

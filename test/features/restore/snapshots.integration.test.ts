@@ -260,7 +260,7 @@ describe('a restore to points in time', () => {
     expect(rds.calls).toEqual([]);
   });
 
-  test('goes on after an interruption, also when the log has moved on', async () => {
+  test('continues after an interruption, even if the log has advanced', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
     await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
     reach = undefined;

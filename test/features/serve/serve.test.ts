@@ -266,7 +266,7 @@ describe('serving', () => {
     expect(done.filter((line) => line.endsWith('copied'))).toEqual(['11-21T00:07 copied']);
   });
 
-  test('goes on with backups and deliveries while the second vault hangs', async () => {
+  test('continues backups and deliveries while the second vault hangs', async () => {
     let deliveries = 0;
     const copy = () => new Promise<never>(() => {});
     const deliver = async () => void deliveries++;

@@ -123,7 +123,7 @@ describeWithEveryPostgres('a database', () => {
     },
   );
 
-  test('of PostgreSQL 14 still lets everybody create tables in `public` on a newer server', async () => {
+  test('a PostgreSQL 14 database still lets everybody create tables in `public` on a newer server', async () => {
     const origin = servers.get(14)?.own;
     const target = servers.get(15)?.own;
     if (origin === undefined || target === undefined) throw new Error('a server is missing');

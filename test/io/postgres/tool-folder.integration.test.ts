@@ -21,7 +21,7 @@ describe('the tools for a dump', () => {
     ['16.2', 17],
     ['18beta1', 18],
     ['13.1', 14],
-  ])('of a server %s are those of version %i', (server, major) => {
+  ])('a server %s is dumped with the tools of version %i', (server, major) => {
     expect(selectOldestCompatibleToolFolder(found, undefined, server)).toEqual(named(major));
   });
 
@@ -51,7 +51,7 @@ describe('the tools that read an archive', () => {
     [14, [14, 18], 14],
     [15, [15, 16, 17], 16],
     [16, [15, 16, 17, 18], 17],
-  ])('of version 1.%i, out of %j, are those of %i', (minor, found, major) => {
+  ])('archive version 1.%i, with tools %j installed, is read by those of %i', (minor, found, major) => {
     const folders = found.map((each) => named(each));
     expect(selectArchiveReader(folders, minor)).toEqual(named(major));
   });

@@ -74,7 +74,7 @@ describe('the history of a chain, to the operator', () => {
     ['of the whole vault', '../acme-2/chain/consortium/slot-1-block-0-0.rlp'],
     ['of its folder', 'chain/consortium/'],
     ['that is no name', '\0'],
-  ])('has nothing to download %s', async (_what, key) => {
+  ])('offers no download %s', async (_what, key) => {
     const fixture = await sealed();
     for (const path of ['sets/validator-1/runs/slot-1/1/participant', 'keys/a.pem', 'chain/consortium/x-block-9-9.rlp'])
       fixture.vault.objects.set(path, Buffer.from('private'));

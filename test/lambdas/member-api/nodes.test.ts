@@ -68,15 +68,18 @@ describe('the backup of a chain', () => {
     expect(fixture.vault.objects.size).toBe(0);
   });
 
-  test.each(['another', '__proto__', '..%2fmembers', 'CONSORTIUM'])('there is none for %s', async (node) => {
-    const fixture = createApiFixture();
-    const { status, json } = await fixture.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {
-      enabled: true,
-      timesADay: 1,
-    });
-    expect({ status, name: json.error.name }).toEqual({ status: 404, name: 'NoSuchNode' });
-    expect(fixture.vault.objects.size).toBe(0);
-  });
+  test.each(['another', '__proto__', '..%2fmembers', 'CONSORTIUM'])(
+    'there are no backup settings for %s',
+    async (node) => {
+      const fixture = createApiFixture();
+      const { status, json } = await fixture.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {
+        enabled: true,
+        timesADay: 1,
+      });
+      expect({ status, name: json.error.name }).toEqual({ status: 404, name: 'NoSuchNode' });
+      expect(fixture.vault.objects.size).toBe(0);
+    },
+  );
 
   test('settings that do not follow the previous version are an error', async () => {
     const fixture = createApiFixture();

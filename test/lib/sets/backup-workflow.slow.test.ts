@@ -133,7 +133,7 @@ describe('a backup', () => {
     expect(calls.indexOf('start wallet')).toBeLessThan(calls.indexOf('finish app'));
   });
 
-  test('polls until a capture has ended', async () => {
+  test('polls until a component’s backup has ended', async () => {
     const { calls, run } = backup(undefined, 'taken', 5);
     await run();
     expect(calls.filter((call) => call === 'poll participant')).toHaveLength(5);

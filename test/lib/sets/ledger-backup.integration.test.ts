@@ -138,7 +138,7 @@ describe('a step', () => {
     );
   });
 
-  test('reads the secrets that the captures name and no others', () => {
+  test('reads only the secrets that the components name', () => {
     expect(statements('StartCapture')).toContainEqual(
       expect.objectContaining({ Action: 'secretsmanager:GetSecretValue', Resource: SECRET }),
     );
@@ -192,7 +192,7 @@ describe('the secret of a node', () => {
     );
   });
 
-  test('is made only for a node whose identities are captured here', () => {
+  test('is created only for a node whose identities are backed up by this stack', () => {
     const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Without');
     new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('acme'), captures: {} });
     Template.fromStack(stack).resourceCountIs('AWS::SecretsManager::Secret', 0);

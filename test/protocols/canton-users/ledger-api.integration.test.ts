@@ -136,7 +136,7 @@ describe('a login', () => {
     expect(stored.map((bytes) => parseUsersDocument(bytes).users.length)).toEqual([25]);
   });
 
-  test('of a user who is no administrator is refused, with what to check', async () => {
+  test('the token of a non-administrator is refused, with what to check', async () => {
     const server = await start({ admin: 'admin', reader: 'reader' });
     granted = 'reader';
     await expect(captureUsers({ ledgerApi: server.origin, auth: auth() }, ports)).rejects.toMatchObject({

@@ -253,7 +253,7 @@ describe('the deduplication of a restored participant', () => {
     ['--stopped', '21.11.2026', 'is not a date or time'],
     ['--stopped', '2999-01-01', 'is later than now'],
     ['--tolerance', '60', 'is not a duration'],
-  ])('takes no %s %s', async (option, value, why) => {
+  ])('refuses %s %s', async (option, value, why) => {
     const ended = await cli('restore', 'await-dedup', option, value, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([2, { error: { message: expect.stringContaining(why) } }]);
   });

@@ -24,7 +24,7 @@ const nodeWith = (more: object) =>
     ...more,
   });
 
-test('a Lambda logs in and captures the users, with what the config says', async () => {
+test('a Lambda logs in and backs up the users, as configured', async () => {
   await using participant = await startLedgerApi(undefined, { admin: 'admin' });
   const forms: string[] = [];
   await using tokens = await serve(async (request, response) => {

@@ -105,7 +105,7 @@ describe('detecting a database’s role', () => {
 });
 
 describe('a position', () => {
-  test('of a sequencer without blocks is its watermark', () => {
+  test('a sequencer without blocks has its watermark as position', () => {
     const facts = {
       ...sequencer,
       seq_block_height: buildRows(),
@@ -138,7 +138,7 @@ describe('a position', () => {
     ],
     ['the largest one after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
-  ])('of a sequencer is %s', (_, facts, value) => {
+  ])('a sequencer’s position is %s', (_, facts, value) => {
     const blocks = value === '190' ? { seq_block_height: buildRows() } : {};
     const counters = expect.arrayContaining([expect.objectContaining({ name: 'position', value })]);
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });

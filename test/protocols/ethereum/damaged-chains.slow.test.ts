@@ -69,13 +69,13 @@ describe('a file of blocks', () => {
     }
   });
 
-  test('whose middle block is missing is broken at the next one', () => {
+  test('a missing block is reported at the next one', () => {
     expect(verify(...without(3)).problems).toEqual([
       { error: 'ChainBroken', text: 'block 4 follows block 2', block: 4, offset: startOf(3) },
     ]);
   });
 
-  test('whose blocks are swapped is broken at each of them', () => {
+  test('swapped blocks are each reported', () => {
     const [a, b, c, d, e, f] = chain.blocks as [Uint8Array, Uint8Array, Uint8Array, Uint8Array, Uint8Array, Uint8Array];
     const { problems } = verify(a, b, d, c, e, f);
     expect(problems.map(({ error, block }) => [error, block])).toEqual([
@@ -122,7 +122,7 @@ describe('a file of blocks', () => {
     expect(problems).toEqual([{ error: 'BlockDamaged', text, block: number, offset: startOf(number) }]);
   });
 
-  test('whose block lacks the withdrawals that its header commits to is damaged', () => {
+  test('a block without the withdrawals that its header commits to is damaged', () => {
     const [header, ...body] = RLP.decode(chain.blocks[3] ?? file) as Uint8Array[];
     const short = RLP.encode([header ?? [], ...body.slice(0, 2)]);
     expect(verify(short).problems).toEqual([

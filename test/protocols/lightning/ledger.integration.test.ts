@@ -70,20 +70,17 @@ describe('a Core Lightning node', () => {
   test.each([
     ['26.06', { backed_up_channel_ids: [] }],
     ['25.09', {}],
-  ])(
-    'of version %s keeps the recovery file with its channels, if it was started without its database',
-    async (_, ids) => {
-      const before = { ...node.answers };
-      node.answers['getemergencyrecoverdata'] = { result: { filedata: recovery.toString('hex'), ...ids } };
-      node.answers['staticbackup'] = { result: { scb: [] } };
-      const result = await json('backup', '--slot', 'emptied');
-      Object.assign(node.answers, before);
-      expect(result).toMatchObject({
-        code: 'SET_SHRUNK',
-        error: { message: expect.stringContaining('emergency-recover.channels of shop is only 0, but was 2 in shop/') },
-      });
-    },
-  );
+  ])('version %s keeps the recovery file with its channels if it was started without its database', async (_, ids) => {
+    const before = { ...node.answers };
+    node.answers['getemergencyrecoverdata'] = { result: { filedata: recovery.toString('hex'), ...ids } };
+    node.answers['staticbackup'] = { result: { scb: [] } };
+    const result = await json('backup', '--slot', 'emptied');
+    Object.assign(node.answers, before);
+    expect(result).toMatchObject({
+      code: 'SET_SHRUNK',
+      error: { message: expect.stringContaining('emergency-recover.channels of shop is only 0, but was 2 in shop/') },
+    });
+  });
 
   test('both are restored as files', async () => {
     for (const [component, bytes] of [
@@ -102,7 +99,7 @@ describe('a Core Lightning node', () => {
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
-  test('of an older version has its file read instead', async () => {
+  test('an older version’s recovery file is read from disk instead', async () => {
     const { getemergencyrecoverdata } = node.answers;
     delete node.answers['getemergencyrecoverdata'];
     expect(await json('backup')).toMatchObject({ code: 'RECOVERY_UNREADABLE' });

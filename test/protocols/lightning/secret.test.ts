@@ -19,7 +19,7 @@ describe('an hsm_secret', () => {
       '0266e4598d1d3c415f572a8488830b60f7e744ed9235eb0b1ba93283b315c03518',
     ],
     ['words', words(ABANDON), '03653e90c1ce4660fd8505dd6d643356e93cfe202af109d382787639dd5890e87d'],
-  ])('of the form "%s" shows the id of its node', (form, bytes, id) => {
+  ])('a secret in the format "%s" gives its node’s id', (form, bytes, id) => {
     expect(detectSecretFormat(bytes)).toBe(form);
     expect(deriveNodeId(bytes)).toBe(id);
     expect(deriveNodeIdReadingFromSecret(bytes)).toEqual({
@@ -33,7 +33,7 @@ describe('an hsm_secret', () => {
   test.each([
     ['encrypted', randomBytes(73)],
     ['words and passphrase', words(ABANDON, randomBytes(32))],
-  ])('of the form "%s" is known by its form alone', (form, bytes) => {
+  ])('a secret in the format "%s" is recognized only by its format', (form, bytes) => {
     expect(detectSecretFormat(bytes)).toBe(form);
     expect(deriveNodeIdReadingFromSecret(bytes)).toMatchObject({ status: 'known', identity: null });
   });
@@ -45,7 +45,7 @@ describe('an hsm_secret', () => {
     ['eleven words', words(ABANDON.slice(0, -6))],
     ['words on lines', words(ABANDON.replaceAll(' ', '\n'))],
     ['a database', Buffer.from('SQLite format 3\0'.repeat(10))],
-  ])('is not what has %s', (_, bytes) => {
+  ])('a file with %s is not a secret', (_, bytes) => {
     expect(detectSecretFormat(bytes)).toBeUndefined();
     expect(deriveNodeIdReadingFromSecret(bytes).status).toBe('unknown');
   });

@@ -204,7 +204,7 @@ nodes:
     expect((await cli('backup', '--slot', 'later')).stderr).toContain('another node that has one of its keys');
   });
 
-  test('goes on if a node of another chain has got the old one’s port', async () => {
+  test('continues if a node of another chain has taken the old node’s port', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const other = makeNetwork(1, 'chain-2');
@@ -254,7 +254,7 @@ nodes:
     await stop(twin);
   });
 
-  test('goes on if the old node is paused and none of its addresses may send', async () => {
+  test('continues if the old node is paused and none of its addresses may send', async () => {
     await all();
     master?.answer('pause', 'incoming,mining');
     expect(await apply()).toMatchObject({ code: 'OLD_NODE_ACTIVE' });

@@ -159,7 +159,7 @@ describe('backing up a wallet', () => {
     expect(await capture(node)).toMatchObject({ watchOnly: [{ address, label: 'escrow' }], scripts: [] });
   });
 
-  test('goes on while an asset is in no block yet', async () => {
+  test('continues while an asset is not in a block yet', async () => {
     const network = makeNetwork(1);
     const [{ address } = { address: '' }] = network.keys;
     network.chain.balances.set(address, { block: 41, balance: [{ name: 'silver', assetref: null, qty: 5 }] });
@@ -432,7 +432,7 @@ describe('restoring keys', () => {
   });
 });
 
-describe('keys that are captured after a copy of wallet.dat', () => {
+describe('keys that are backed up after a copy of wallet.dat', () => {
   const { chain, keys } = makeNetwork(4);
   const addresses = keys.map(({ address }) => address);
   const copied = addresses.slice(0, 3);

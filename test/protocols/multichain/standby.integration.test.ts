@@ -116,7 +116,7 @@ nodes:
   test.each([
     ['is behind, at block 39', { height: 39 }],
     ['is on another branch, at block 45', { height: 45, hashAt: () => 'ab'.repeat(32) }],
-  ])('that %s gets no key, and fails `doctor`', async (how, view) => {
+  ])('a standby that %s gets no key, and fails `doctor`', async (how, view) => {
     await using late = await startNode({ chain: { ...network.chain, ...view }, password });
     late.answer('pause', 'mining');
     await config(`, standby: { rpc: '${late.origin}', ${auth} }`);

@@ -84,7 +84,7 @@ describe('its app', () => {
   const readWith = (...offsets: readonly (readonly [string, string | null])[]) =>
     splice.positions.read('validator-app', buildAppFacts(...offsets));
 
-  test('that has no data yet is unknown', () => {
+  test('a validator without data yet is unknown', () => {
     const nothing = { status: 'unknown', reason: expect.stringContaining('has no data yet') };
     expect(readWith()).toMatchObject(nothing);
     expect(readWith(['4', null])).toMatchObject(nothing);
@@ -92,7 +92,7 @@ describe('its app', () => {
   });
 
   test.each(['42', `0x${'0'.repeat(16)}`, formatStoreOffset(10n).toUpperCase(), `${formatStoreOffset(1n)}0`, ''])(
-    'that writes an offset as %j is unknown',
+    'a validator that writes an offset as %j is unknown',
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 

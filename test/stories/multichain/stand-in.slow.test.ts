@@ -3,4 +3,4 @@ import '../../support/no-pauses.ts';
 import { openMockDriver } from './stand-in-driver.ts';
 import { defineStories } from './stories.ts';
 
-describe('MultiChain, on the stand-in', () => defineStories(openMockDriver));
+describe('MultiChain, on the fake node', () => defineStories(openMockDriver));

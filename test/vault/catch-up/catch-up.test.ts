@@ -102,18 +102,21 @@ describe('an older vault', () => {
     ['behind', []],
     ['forked', [4]],
     ['forked', [4, 5, 6]],
-  ] as const)('that is %s (%j) writes nothing to the second, and catches up with all backups', async (state, own) => {
-    const { vault, second } = await createOlderVault();
-    await backUp(vault, own);
-    const before = new Map(second.objects);
-    expect(await inspectSecondVault(vault, second, 'toy-1')).toMatchObject({ state });
-    await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'VaultOutdated' });
-    await catchUp(vault, second);
-    expect(second.objects).toEqual(before);
-    expect(await listDays(vault)).toEqual([1, 2, 3, ...own]);
-    await expectBothSound(vault, second);
-    expect(await inspectSecondVault(vault, second, 'toy-1')).toEqual({ state: 'ok' });
-  });
+  ] as const)(
+    'a vault that is %s (%j) writes nothing to the second, and catches up with all backups',
+    async (state, own) => {
+      const { vault, second } = await createOlderVault();
+      await backUp(vault, own);
+      const before = new Map(second.objects);
+      expect(await inspectSecondVault(vault, second, 'toy-1')).toMatchObject({ state });
+      await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'VaultOutdated' });
+      await catchUp(vault, second);
+      expect(second.objects).toEqual(before);
+      expect(await listDays(vault)).toEqual([1, 2, 3, ...own]);
+      await expectBothSound(vault, second);
+      expect(await inspectSecondVault(vault, second, 'toy-1')).toEqual({ state: 'ok' });
+    },
+  );
 
   test.each([false, true])('keeps the backups that restores are reading (the copy has holds: %s)', async (hasHolds) => {
     const { vault, second } = await createOlderVault();
@@ -284,7 +287,7 @@ describe('an older vault', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('of a chain takes the copy’s runs, and keeps the blocks that only it has', async () => {
+  test('a chain takes the copy’s runs, and keeps the blocks that only it has', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

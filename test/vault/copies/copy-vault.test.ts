@@ -243,7 +243,7 @@ describe('two vaults', () => {
     expect(other.objects).toEqual(before);
   });
 
-  test('of different networks are never mixed', async () => {
+  test('vaults of different networks are never mixed', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
     await runToyBackup({ vault: other, keys }, 'x', {
@@ -314,7 +314,7 @@ describe('damage in the second vault', () => {
     expect((await proof(to)).heads).toMatchObject([{ seq: 3 }]);
   });
 
-  test('of the newest manifest is not taken for another branch', async () => {
+  test('a damaged newest manifest is not mistaken for another branch', async () => {
     const { from, to } = await copyAndFlip();
     flip(to, 'sets/toy-1/manifests/00000002.json');
     await expect(copyMissingVaultObjects(from, to)).rejects.toMatchObject({ name: 'CopyDamaged' });
@@ -355,7 +355,7 @@ describe('the cost of a copy', () => {
     expect(await countRequests(many.from, many.to)).toBe(await countRequests(few.from, few.to));
   });
 
-  test('of one node does not grow with the others', async () => {
+  test('copying one node costs no more as other nodes grow', async () => {
     const { from, to } = await copyWithOneKept(2);
     const alone = await countRequests(from, to, ['toy-1']);
     await runToyBackup({ vault: from, keys }, 'other', { node: NodeName.parse('toy-2') });

@@ -147,7 +147,7 @@ describe('a member that takes no chain files', () => {
     expect([putsOf('bank-a'), await listed('bank-a')]).toEqual([shared(), shared()]);
   });
 
-  test('goes on so within the same delivery, when it says so while files are on their way', async () => {
+  test('a change of that choice during a delivery takes effect in the same delivery', async () => {
     const { history, join, run, held, storeOf, take, later, shared } = witnessFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');

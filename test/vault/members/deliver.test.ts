@@ -235,7 +235,7 @@ describe('delivery', () => {
     expect(receiptKeys.sort()).toEqual(shared());
   });
 
-  test('goes on in bounded batches, each with a receipt that is chained to the one before', async () => {
+  test('delivers in bounded batches, each with a receipt chained to the previous one', async () => {
     const { history, join, run, held, shared, receipts } = createDeliveryFixture();
     await history.seal(...Array.from({ length: 20 }, (_, n) => bytes(String(n))));
     await join('bank-a');

@@ -116,7 +116,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
 ];
 
 describe('deliveries are read only from receipts with valid signatures', () => {
-  test('and by each key that signed them, read once', async () => {
+  test('receipts are checked with each key that signed them, which is read once', async () => {
     const { vault, member } = await fixture();
     const read: string[] = [];
     const counting = Object.assign(Object.create(vault) as typeof vault, {
@@ -147,7 +147,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     expect(held('bank-a')).toEqual(before);
   });
 
-  test('one that says it is the first of more, and a first one that cites another, are refused', async () => {
+  test('a receipt with a broken link to its predecessor is refused', async () => {
     const { vault, member, json, signAgain } = await fixture();
     await signAgain(receipt(1), { ...json(receipt(1)), previous: 'a'.repeat(64) });
     for (const n of [2, 3]) vault.objects.delete(receipt(n));

@@ -45,7 +45,7 @@ describe('the registry of members', () => {
   test.each([
     ['edited', (version: object) => ({ ...version, by: 'nobody' })],
     ['taken away', () => undefined],
-  ])('a version of the registry before the newest that was %s is refused by name', async (_, edit) => {
+  ])('an earlier registry version that was %s is refused', async (_, edit) => {
     const { vault, join } = createDeliveryFixture();
     await join('bank-a');
     const newest = (await readMember(vault, 'bank-a'))?.value.n ?? 0;

@@ -111,7 +111,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('is named by `verify` if a vault of the first release has gone on there', async () => {
+  test('`verify` reports it if a vault of the first release has continued there', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');

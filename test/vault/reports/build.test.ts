@@ -94,7 +94,7 @@ describe('a report as a whole', () => {
     ['empty', undefined, undefined, 'unknown'],
     ['empty, with a config', undefined, POLICY, 'not-met'],
     ['of a newer format', '{"format":"ledgerhold/vault/2"}', POLICY, 'unknown'],
-  ])('of a vault that is %s shows nothing as good', async (_, format, policy, result) => {
+  ])('a vault that is %s shows nothing as good', async (_, format, policy, result) => {
     const fixture = await createReportFixture();
     if (format !== undefined) fixture.vault.objects.set('format.json', Buffer.from(format));
     const report = await fixture.report({ policy });
@@ -181,7 +181,7 @@ describe('the RPO', () => {
     expect(row).toMatchObject({ result: 'unknown', text: expect.stringMatching(/would have lost 4 h/) });
   });
 
-  test('of a chain follows its settings, and is only recorded if these excuse time', async () => {
+  test('a chain’s objective follows its settings, and is only recorded if they excuse some time', async () => {
     const fixture = await createReportFixture();
     await fixture.runChain(0, 6);
     const assessChain = async () => findRow(await fixture.report({ policy: WITH_CHAIN }), 'rpo', 'consortium');
@@ -332,7 +332,7 @@ describe('a member', () => {
     expect((await assess(async () => {}))()).toMatchObject({ result: 'not-met', figures: { delivered: 0, late: 1 } });
   });
 
-  test('who pauses is not owed later runs, and one who joins later has no deadline for earlier ones', async () => {
+  test('a paused member is not owed later runs, and a new one has no deadline for earlier runs', async () => {
     const row = await assess(async (fixture) => {
       await fixture.deliver(2);
       await fixture.act(3, 'bank-a', { what: 'set', environmentBackupTarget: false });

@@ -93,7 +93,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
   });
 
-  test('goes on at the next run if it was interrupted before or after a deletion', async () => {
+  test('the next run continues after an interruption before or after a deletion', async () => {
     for (const isDone of [false, true]) {
       const { vault, plan, ports, slots } = await withSets(1, 2);
       const remove = async (volume: ManagedVolumeSnapshot) => {

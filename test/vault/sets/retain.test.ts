@@ -150,7 +150,7 @@ describe('retention of a node', () => {
     ]);
   });
 
-  test('goes on after a lost key, and keeps what that key signed until it is known', async () => {
+  test('continues after a lost key, and keeps what that key signed until it is trusted', async () => {
     const lost = generateKeys();
     const vault = new MemoryVault();
     for (const hour of [0, 4]) await runToyBackup({ vault, keys: lost, now: () => at(1, hour) }, toSlot(at(1, hour)));

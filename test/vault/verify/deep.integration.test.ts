@@ -45,7 +45,7 @@ describe('verify --deep', () => {
   test.each([
     ['a protocol that is not known here', registered],
     ['contents that cannot be read here', () => toyProtocol],
-  ])('of %s verifies the bytes at least', async (_, lookupProtocol) => {
+  ])('a deep check of %s verifies at least the bytes', async (_, lookupProtocol) => {
     const vault = await oneSet();
     const whole = await proveWith(vault, lookupProtocol);
     expect(whole.status).toBe('unknown');
@@ -60,7 +60,7 @@ describe('verify --deep', () => {
     expect((await proveWith(vault, () => knowing)).status).toBe('proven');
   });
 
-  test('goes on to the end when something does not decrypt, and says what', async () => {
+  test('continues to the end when a file does not decrypt, and says which', async () => {
     const read = () => {
       throw new EnvelopeDamaged('its header is incomplete');
     };

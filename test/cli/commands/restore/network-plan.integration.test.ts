@@ -119,7 +119,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a plan for that backup by name warns, also in its runbook', async () => {
+  test('a plan that names that backup warns, also in its runbook', async () => {
     const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,

@@ -63,7 +63,7 @@ ${ROLES.map(component).join('\n')}
     expect(late.json()).toMatchObject({ code: 'PLANNED', plan: { accepted: [{ hazard: 'old' }] } });
   });
 
-  test('takes dumps of a Splice validator however old they are, and later ones after them', async () => {
+  test('imports a Splice validator’s dumps of any age, and later ones after them', async () => {
     const [own = ''] = JSON.parse(readFileSync(join(cwd, 'positions.json'), 'utf8')).a.participant.common_node_id;
     await using validator = await serve((_request, response) =>
       response.end(JSON.stringify({ ...buildIdentitiesDump(), id: `PAR::${own}` })),

@@ -153,7 +153,7 @@ describe('the plugin', () => {
     expect(target.writes.map(({ statements }) => statements[0])).toEqual([SCHEMA[0], INVOICE]);
   });
 
-  test('stops the node at a change that no replica takes, and says how to go on', async () => {
+  test('stops the node at a change that no replica accepts, and says how to continue', async () => {
     await node.start();
     await node.change(SCHEMA);
     await expect(node.change(Array.from({ length: 200 }, () => INVOICE))).rejects.toThrow(/the plugin ended/);

@@ -46,7 +46,7 @@ describe('a node with the reference plugin', () => {
     await third.end();
   });
 
-  test('goes on while its log is compacted, and can begin with a snapshot', async () => {
+  test('keeps running while its log is compacted, and can start from a snapshot', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);

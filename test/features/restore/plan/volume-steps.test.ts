@@ -58,6 +58,6 @@ test.each([
   ['no config is there', undefined],
   ['the node has moved to another Region', { ebs: 'vol-0000000b', region: 'eu-west-1' }],
   ['the node has moved to Kubernetes', { claim: 'data', namespace: 'canton' }],
-])('the captured volume is detached if %s', (_, volume) => {
+])('the backed-up volume is detached if %s', (_, volume) => {
   expect(detached(volume)).toBe(captured.id);
 });

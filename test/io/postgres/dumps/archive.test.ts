@@ -138,7 +138,7 @@ describe('a custom-format dump', () => {
     ['an older archive', { ...shelf, minor: 11 }],
     ['a newer archive', { ...shelf, minor: 17 }],
     ['rows compressed by lz4', { ...shelf, minor: 15, compression: 'lz4' as const }],
-  ])('that is %s is unknown, not damaged', async (_, archive) => {
+  ])('a dump that is %s is unknown, not damaged', async (_, archive) => {
     await expect(read(writeArchive(archive))).rejects.toThrow(UnsupportedDump);
   });
 

@@ -42,7 +42,7 @@ describeWithEveryPostgres('a dump by another tool', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  test.each(MAJORS)('of PostgreSQL %i is read in every format', async (major) => {
+  test.each(MAJORS)('a PostgreSQL %i dump is read in every format', async (major) => {
     const server = await startThrowawayPostgres({ major });
     const run = (program: string, ...args: string[]) => {
       const env = { ...process.env, PGPASSWORD: server.password };

@@ -225,7 +225,7 @@ describeWithPostgres('a dump', () => {
     ['tools that are not there', { tools: '/nowhere' }, 'NoPostgresTools'],
     ['a command that is not there', { via: '/nowhere/docker exec -i db' }, 'PostgresToolFailed'],
     ['a root certificate that is not there', { sslRootCert: '/nowhere/root.crt' }, 'BadPostgresSource'],
-  ])('by %s is refused', async (_, more, name) => {
+  ])('a dump by %s is refused', async (_, more, name) => {
     expect(await failing({ url: asReader(), ...more })).toMatchObject({ name });
   });
 

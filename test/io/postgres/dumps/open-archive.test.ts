@@ -27,7 +27,7 @@ describe('an opened archive', () => {
     [14, 'gzip'],
     [15, 'zstd'],
     [16, 'none'],
-  ])('of version 1.%i with compression %s gives its blocks, however it is cut', async (minor, compression) => {
+  ])('archive version 1.%i with compression %s yields its blocks, however it is split', async (minor, compression) => {
     const whole = writeArchive({ minor, compression, entries });
     for (const chunkBytes of [1, 7, 100, whole.length]) {
       expect(await readBlocks(whole, chunkBytes)).toEqual([

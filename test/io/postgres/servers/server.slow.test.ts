@@ -79,7 +79,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(server.port)).toBe(false);
   });
 
-  test('that cannot start says why, and leaves no folder', async () => {
+  test('a server that cannot start reports why, and leaves no folder', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     await chmod(dir, 0o755);
     try {

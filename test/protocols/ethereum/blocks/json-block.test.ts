@@ -142,7 +142,7 @@ describe('RLP that is written', () => {
 });
 
 describeWithRecordings('recorded chains', () => {
-  test.each(RECORDED_CHAINS)('every block of $file comes back from its JSON', async ({ file, first, last }) => {
+  test.each(RECORDED_CHAINS)('every block of $file is rebuilt from its JSON', async ({ file, first, last }) => {
     const blocks: Uint8Array[] = [];
     const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
     cutter.push(readFileSync(getRecordingPath(file)));

@@ -209,7 +209,7 @@ describe('a file in bzip2', () => {
     ]);
   });
 
-  test('that is cut, or followed by other bytes, is damaged', async () => {
+  test('a file that is truncated, or followed by other bytes, is damaged', async () => {
     const bytes = bzip2(blocks(0, 6));
     for (const wrong of [bytes.subarray(0, -5), Buffer.concat([bytes, Buffer.from('more')])]) {
       expect(problems(await verify('a.rlp.bz2', wrong))).toContain('CompressionDamaged: bzip2');

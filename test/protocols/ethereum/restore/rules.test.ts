@@ -55,7 +55,7 @@ describe('the rules that a genesis lacks', () => {
     [{}, { qbft: { blockPeriodSeconds: 5 } }, 'qbft.blockperiodseconds 5'],
     [{}, { ibft2: {} }, 'ibft2'],
     [{}, { maxCodeSizeConfig: [{ block: 0, size: 64 }] }, 'maxcodesizeconfig'],
-  ])('of %j beside a node with %j are %s', (file, live, missing) => {
+  ])('genesis %j next to a node with %j lacks %s', (file, live, missing) => {
     expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([missing]);
   });
 });
@@ -78,7 +78,7 @@ describe('the import method for GoQuorum', () => {
     [{ qbft: { ...qbft, validatorcontractaddress: NOBODY }, transitions: [{ block: 9, validators: [] }] }, false],
     [{ clique: { period: 1 } }, false],
     [{ transitions: [{ block: 9, contractsizelimit: 64 }] }, true],
-  ])('of %j is the import with that genesis; Raft: %s', (config, raft) => {
+  ])('%j is imported with that genesis; Raft: %s', (config, raft) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'offline' });
     expect([
       isQuorumWithoutConsensusEngine('quorum', { config }),

@@ -29,7 +29,7 @@ const both = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1): (string
   });
 
 describeWithNative(() => {
-  test('and WebAssembly refuse the same signatures', () => {
+  test('the JavaScript and WebAssembly versions refuse the same signatures', () => {
     const hash = randomBytes(32);
     const zero = new Uint8Array(64);
     const most = new Uint8Array(64).fill(255);
@@ -43,7 +43,7 @@ describeWithNative(() => {
 
 describeWithRecordings('validator signatures of recorded chains', () => {
   test.each(['qbft', 'ibft'])(
-    'of %s have the same signers in WebAssembly, also with another recovery number',
+    'signatures of %s give the same signers in WebAssembly, also with another recovery id',
     async (name) => {
       const strangers: string[] = [];
       const keys: (string | undefined)[][] = [];

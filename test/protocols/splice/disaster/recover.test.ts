@@ -235,7 +235,7 @@ describe('splice recover', () => {
     expect(await readdir(fixture.folder)).toEqual(['derived.json', 'signing-key.pem']);
   });
 
-  test.each(['utf8', 'utf16le'] as const)('takes no id for a file in %s with a byte order mark', async (encoding) => {
+  test.each(['utf8', 'utf16le'] as const)('uses up no id for a file in %s with a byte order mark', async (encoding) => {
     await writeFile(
       join(fixture.folder, 'saved.json'),
       `\ufeff${JSON.stringify(buildIdentitiesDump('alice'))}`,

@@ -117,7 +117,7 @@ describe('splice roll-forward', () => {
     expect({ code, synchronizer: data['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 
-  test('takes the successor from a person when Scan has none', async () => {
+  test('uses the successor that the operator gives when Scan has none', async () => {
     expect(await run({ successor: 404 }, receiving([OLD, T]), { successor: NEW })).toMatchObject({ code: 'READY' });
   });
 
