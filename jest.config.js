@@ -63,6 +63,8 @@ export default {
   maxWorkers: availableParallelism() + 1,
   // Jest never frees the ES modules of a finished file, and a large worker is slow to collect garbage and to fork.
   workerIdleMemoryLimit: '500MB',
+  // A worker with nothing left to do can take a second to exit, and after 500 ms Jest would report it as a leak.
+  workerGracefulExitTimeout: 30_000,
   // One limit for all, and only for what hangs: a machine that has others to do takes its time.
   testTimeout: 600_000,
   coverageProvider: 'v8',
