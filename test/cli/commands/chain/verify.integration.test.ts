@@ -265,7 +265,7 @@ describe('chain verify', () => {
     const starts = chain.blocks.map((_, at) => chain.blocks.slice(0, at).reduce((sum, { length }) => sum + length, 0));
     const next = starts.findIndex((start) => start > DAMAGED);
     expect(exit).toBe(1);
-    expect(stdout).toContain('damaged  damaged.rlp  0 to 29, 30 blocks');
+    expect(stdout).toContain('damaged   damaged.rlp  0 to 29, 30 blocks');
     // The header itself is changed, and so the block after it follows another one.
     expect(stdout).toContain(
       `ChainBroken: block ${next}, byte ${starts[next]}: its parent is ${chain.hashes[next - 1]}`,
