@@ -3,7 +3,7 @@ import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
 import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
-import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
+import { getLedger, getProtocol, listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { listChainCompanionNodes } from './payloads.ts';
 import { createProblem } from './problems.ts';
@@ -78,26 +78,9 @@ export function findNodeNameAndTopologyProblems(
             ),
           ]
         : []),
-      ...(isSetNode(node)
-        ? [...findComponentProblems(node, path, sourceMap), ...findVolumesWithoutQuiesce(node, path, sourceMap)]
-        : []),
+      ...(isSetNode(node) ? findComponentProblems(node, path, sourceMap) : []),
     ];
   });
-}
-
-/** Reports volume captures without `quiesce`: positions are reliable only if nothing writes during the snapshot. */
-function findVolumesWithoutQuiesce(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
-  const { writers } = getSetLedger(node.protocol);
-  if (writers?.(node) !== undefined) return [];
-  const message =
-    writers === undefined
-      ? `a volume can be captured only where \`quiesce\` stops all programs that write, which ${node.protocol} does not have. Remove it to get a dump`
-      : 'a snapshot of a volume needs `quiesce` on its node: the commands that stop and start all programs that write. Add it, or remove `volume` to get a dump';
-  return Object.entries(node.components).flatMap(([component, { postgres }]) =>
-    postgres?.volume === undefined
-      ? []
-      : [createProblem([...path, 'components', component, 'postgres', 'volume'], message, sourceMap, { atKey: true })],
-  );
 }
 
 function findComponentProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {

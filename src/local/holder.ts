@@ -28,6 +28,10 @@ export function isHolderDeadOrMachineRebooted(holder: string): boolean {
   return (host === thisHost && boot !== thisBoot) || isHolderProcessCertainlyDead(holder);
 }
 
+/** Whether this process can see if the holder's process runs: it was started in this boot and pid namespace. */
+export const isHolderVisible = (holder: string): boolean =>
+  holder.startsWith(`${readHostBootAndPidNamespace().join('/')}/`);
+
 const readHostBootAndPidNamespace = (): string[] => [
   hostname().replaceAll('/', '_'),
   readOrDashIfNotFound(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()),

@@ -39,7 +39,7 @@ export const Postgres = z.strictObject({
     .optional()
     .describe('Where pgBackRest archives the server’s log. `restore plan --at` restores by it'),
   volume: Volume.optional().describe(
-    'The volume of its server, in Kubernetes or on EC2: each run takes a snapshot of it, and no dump. Needs `quiesce`',
+    'The volume of its server, in Kubernetes or on EC2: each run takes a snapshot of it, and no dump',
   ),
 });
 export type PostgresConfig = z.infer<typeof Postgres>;

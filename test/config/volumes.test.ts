@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
+import { parseConfig } from '../../src/config/parse.ts';
 
 const parsed = (protocol: string, more = '') =>
   parseConfig(
@@ -18,22 +18,7 @@ ${more}
 `,
   );
 
-test('a volume is snapshotted only if the config says how its writers are stopped', () => {
-  const node = parsed('canton', '    quiesce: { stop: ./stop.sh, start: ./start.sh }').nodes[0];
+test.each(['', '    quiesce: { stop: ./stop.sh, start: ./start.sh }'])('a volume is accepted with "%s"', (quiesce) => {
+  const node = parsed('canton', quiesce).nodes[0];
   expect(node).toMatchObject({ components: { participant: { postgres: { volume: { readyWithin: 3600 } } } } });
-  let error: unknown;
-  try {
-    parsed('canton');
-  } catch (thrown) {
-    error = thrown;
-  }
-  expect(error).toBeInstanceOf(ConfigInvalid);
-  expect(error).toMatchObject({
-    problems: [
-      {
-        path: 'nodes[0].components.participant.postgres.volume',
-        message: expect.stringMatching(/needs `quiesce`/),
-      },
-    ],
-  });
 });

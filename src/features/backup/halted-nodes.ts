@@ -5,7 +5,6 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { runDetachedCommandOrThrow } from '../../io/process/command.ts';
-import { isHolderDeadOrMachineRebooted } from '../../local/holder.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
@@ -15,6 +14,7 @@ import {
   HaltAbandoned,
   HaltedElsewhere,
   type HaltPorts,
+  isHolderGone,
   LeftStopped,
   readHaltNotes,
   restartAbandonedServices,
@@ -57,6 +57,7 @@ export function createHaltPorts(ctx: LoadedConfig, clock: Clock): HaltPorts {
 
 /** The result of restarting a node that a killed run left stopped. */
 export interface RestartReport {
+  readonly node: string;
   readonly text: string;
   /** What to do if the node still does not run. */
   readonly remedy?: string;
@@ -87,12 +88,13 @@ export async function restartNodesAndReopenGates(
   return results.map(({ node, component, at, error }) =>
     error === undefined
       ? {
+          node,
           text:
             component === GATE
               ? `users can reach ${node} again: a restore had closed its gate at ${at}, and had not opened it again`
               : `${node} runs again: a backup had stopped it at ${at}, and had not started it again`,
         }
-      : { text: `${error.name}: ${error.message}`, remedy: error.remedy },
+      : { node, text: `${error.name}: ${error.message}`, remedy: error.remedy },
   );
 }
 
@@ -104,12 +106,12 @@ export async function restartStoppedNodesOrWarn(
   ctx: LoadedConfig,
   clock: Clock,
   warn: (line: string) => void,
-): Promise<void> {
+): Promise<RestartReport[]> {
   const blind = describeUnreadableServiceState(ctx);
   if (blind !== undefined) warn(blind);
-  for (const { text, remedy } of await restartNodesAndReopenGates(ctx, clock, warn)) {
-    warn(remedy === undefined ? text : `${text}. ${remedy}`);
-  }
+  const reports = await restartNodesAndReopenGates(ctx, clock, warn);
+  for (const { text, remedy } of reports) warn(remedy === undefined ? text : `${text}. ${remedy}`);
+  return reports;
 }
 
 /** Returns the error that explains that a backup has stopped the node. Undefined if none has. */
@@ -117,7 +119,7 @@ export async function findErrorIfNodeHalted(ctx: LoadedConfig, node: string): Pr
   for (const { note, file } of await readHaltNotes(findHaltNoteFolders(ctx))) {
     if (note.node !== node || note.component === GATE) continue;
     if (note.holder === null) return new LeftStopped(node, note.at);
-    return isHolderDeadOrMachineRebooted(note.holder)
+    return (await isHolderGone(note.holder, file))
       ? new HaltAbandoned(node, note.at)
       : new HaltedElsewhere(node, note.at, file);
   }

@@ -25,6 +25,7 @@ import { awaitSnapshotAndStoreReference } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listRdsSources } from './snapshot-sources.ts';
+import { createRunningVolumeCapture } from './volumes/running.ts';
 import {
   assertDatabaseVolumeSafeToSnapshot,
   assertVolumeCanBeSnapshotted,
@@ -47,10 +48,17 @@ export function createComponentCaptureFactory(
     ports.dumper === undefined
       ? createOneTimeQuiesceIfConfigured(ctx, prepared, { ...ports, env, onBegun })
       : undefined;
+  const takeVolume =
+    quiesce === undefined && ports.dumper === undefined
+      ? createRunningVolumeCapture(prepared, { ...ports, env, onBegun })
+      : undefined;
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
-      const capture = createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce);
+      const capture = {
+        ...createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce),
+        ...(takeVolume && getDatabaseVolumes(node).has(component) && { take: takeVolume }),
+      };
       return node.chain === undefined ? capture : withChainHeadNote(node.chain.name, ports.vault, capture);
     }
     const inRds = listRdsSources(node).find((each) => each.component === component);
@@ -132,8 +140,9 @@ function createFetchedCapture(
           snapshotVolumeAndAwaitReady(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),
-        withServiceStopped: (work) => {
+        withServiceStopped: async (work) => {
           if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
+          await ports.beforeStop?.(order.component);
           return withServiceStopped(order, fetched.halts, createHaltPorts(ctx, ports.clock), signal, work);
         },
         readIdentity: (role) => tryReadIdentityFromDatabase(role, prepared, ports.env),

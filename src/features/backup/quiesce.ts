@@ -71,6 +71,7 @@ export function createOneTimeQuiesceIfConfigured(
   let quiet: ReturnType<Quiesce> | undefined;
   const stopWritersAndSnapshot = async (order: CaptureOrder, control: CaptureControl) => {
     const databases = await resolveDatabasesInCaptureOrder(ctx, prepared);
+    await ports.beforeStop?.(WRITERS);
     const target = { node: order.node, component: WRITERS };
     const snapshotContext = { attempt: order, environment: env, signal: control.signal, onBegun };
     return snapshotWhileWritersStopped(databases, {

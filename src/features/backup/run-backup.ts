@@ -19,7 +19,7 @@ import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { type CaptureEvent, createLocalCaptures } from './capture/captures.ts';
-import type { Dumper } from './capture/database-capture.ts';
+import type { CapturePorts, Dumper } from './capture/database-capture.ts';
 import { LeftStopped } from './capture/halts.ts';
 import { findErrorIfNodeHalted, restartStoppedNodesOrWarn } from './halted-nodes.ts';
 import { createComponentCaptureFactory } from './node-captures.ts';
@@ -33,7 +33,7 @@ export interface BackupRequest {
   readonly reason: Reason;
 }
 
-export interface BackupDeps {
+export interface BackupDeps extends Pick<CapturePorts, 'beforeStop'> {
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
@@ -68,7 +68,7 @@ export async function runSetBackupLocally(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   request: BackupRequest,
-  { clock, env, signal, onCapture, dumper, testRecipient, warn = () => {}, ...overrides }: BackupDeps,
+  { clock, env, signal, onCapture, dumper, testRecipient, beforeStop, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
   await restartStoppedNodesOrWarn(ctx, clock, warn);
   const run = buildBackupRunInput(ctx, prepared, request.slot, request.reason);
@@ -82,7 +82,9 @@ export async function runSetBackupLocally(
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, reusesChunks: testRecipient === undefined, ...(dumper && { dumper }) };
-  const captures = createComponentCaptureFactory(ctx, prepared, ports, (snapshot) => taken.push(snapshot));
+  const captures = createComponentCaptureFactory(ctx, prepared, { ...ports, beforeStop }, (snapshot) =>
+    taken.push(snapshot),
+  );
   const workflow = createBackupRuntime(await readWorkflowDefinition('backup'), {
     vault,
     clock,

@@ -1,7 +1,7 @@
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { pause } from '../../local/timers.ts';
-import { restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
+import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { createAssessor } from '../checks/assess.ts';
 import { changesCheck } from '../checks/changes.ts';
 import { hasLightningReplica } from '../checks/registry.ts';
@@ -30,7 +30,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
   const { clock } = base;
   const log = (message: string) => logProgress(base, message);
   const warn = (message: string) => logWarning(base, message);
-  await restartStoppedNodesOrWarn(base, clock, warn);
+  const restarted = await restartStoppedNodesOrWarn(base, clock, warn);
   const ctx = { ...base, vault: await base.openVault() };
   const nodes = await listServedNodes(ctx);
   await openSigner(ctx);
@@ -38,6 +38,12 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
   const tests = createRestoreTests(ctx, recordFailure);
   const steps = await createSlotSteps(ctx, tests);
   const alarms = await openAlarmBoard(ctx, nodes);
+  const page = async (reports: readonly RestartReport[]) => {
+    for (const { node, text } of reports.filter((each) => nodes.some(({ name }) => name === each.node)))
+      await alarms.raise('RUN_FAILED', node, 'left stopped', { what: text }, ctx.signal);
+  };
+  await page(restarted);
+  const assess = createServeAssessor(ctx, nodes, recordFailure !== undefined);
   const serveMembers = createMemberDeliveryAndCheckJob({
     open: () => openOrInitializeMemberRegistry(ctx),
     ctx,
@@ -54,7 +60,11 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     // The test comes first, because it reads the new backup too.
     gatherEvidence: async (node, signal) =>
       [await tests.run(node, signal), await readBackAndLog(ctx, node, signal, recordFailure)].includes(true),
-    assess: createServeAssessor(ctx, nodes, recordFailure !== undefined),
+    assess: async () => {
+      // A new pod starts before it can know that the old one has ended.
+      await page(await restartStoppedNodesOrWarn(ctx, clock, warn));
+      return assess();
+    },
     // Lightning payments in flight time out within minutes.
     ...(ctx.config.nodes.some(hasLightningReplica) && { checkSeconds: 60 }),
     ...createDeadMansSwitchPorts(ctx),

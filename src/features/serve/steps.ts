@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import pLimit from 'p-limit';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
@@ -20,12 +21,14 @@ import { storeConfigOrWarn } from '../backup/store-config.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
+import { findConfigStateFolders } from '../shared/state.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
 import { backUpInFreeSlot, hasBackupForDueSlot } from './due-slot.ts';
 import type { RestoreTests } from './restore-tests.ts';
 import { applyNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 import { createSecondVaultCopyStep } from './second-vault.ts';
 import type { RunResult, SlotSteps } from './slot-work.ts';
+import { countStop } from './stop-limit.ts';
 
 interface StepContext extends ServeContext {
   readonly tests: RestoreTests;
@@ -90,7 +93,9 @@ async function runScheduledSetBackup(
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
     const warn = (message: string) => logWarning(ctx, message);
     const key = await ctx.tests.createKeyIfDue(prepared.node);
-    const running = { clock, env: ctx.childEnv, signal, onCapture, warn, testRecipient: key?.recipient };
+    const beforeStop = (component: string) =>
+      countStop(join(findConfigStateFolders(ctx).current, 'stops'), name, component, slot);
+    const running = { clock, env: ctx.childEnv, signal, onCapture, warn, beforeStop, testRecipient: key?.recipient };
     const { outcome, set, manifest } = await runSetBackupLocally(ctx, prepared, request, running);
     if (outcome === 'already-sealed') return { outcome: 'already' };
     if (key !== undefined) ctx.tests.add(name, manifest.value.seq, key);

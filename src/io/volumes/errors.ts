@@ -5,6 +5,12 @@ export const KubectlFailed = defineCaptureFailure('KubectlFailed', 'external', (
   'Run it by hand as this user, with the same KUBECONFIG.',
 ]);
 
+export const CannotSnapshot = defineCaptureFailure(
+  'CannotSnapshot',
+  'external',
+  (claim: string, why: string, remedy: string) => [`no snapshot of ${claim} was taken: ${why}`, remedy],
+);
+
 export const VolumeNotReady = defineCaptureFailure(
   'VolumeNotReady',
   'external',

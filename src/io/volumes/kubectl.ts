@@ -14,6 +14,8 @@ export interface Cluster {
 export interface Kubectl {
   /** Runs `kubectl` with JSON output, and validates the output. `input` is an object for `--filename=-`. */
   runJson<T>(args: readonly string[], answer: z.ZodType<T>, input?: unknown): Promise<T>;
+  /** Asks the API server whether this account has a right. */
+  isAllowed(verb: string, resource: string): Promise<boolean>;
   /** Deletes a resource without waiting until it is gone. Idempotent, and works even after the signal has aborted. */
   remove(kind: string, name: string): Promise<void>;
 }
@@ -24,7 +26,7 @@ export function createKubectl(
   signal: AbortSignal,
 ): Kubectl {
   const scopeArgs = [...(context === undefined ? [] : [`--context=${context}`]), `--namespace=${namespace}`];
-  const buildArgv = (args: readonly string[]) => ['kubectl', ...scopeArgs, '--request-timeout=30s', ...args];
+  const buildArgv = (args: readonly string[]) => ['kubectl', ...scopeArgs, ...args];
   return {
     runJson: async (args, answer, input) => {
       const argv = buildArgv([...args, '--output=json']);
@@ -33,11 +35,19 @@ export function createKubectl(
       const field = read.error.issues[0]?.path.join('.') || 'JSON';
       throw new KubectlFailed(argv.join(' '), `its answer has no ${field}`);
     },
+    isAllowed: async (verb, resource) =>
+      !isDenial(await runKubectl(buildArgv(['auth', 'can-i', verb, resource]), environment, undefined, signal)),
     remove: async (kind, name) => {
       await runKubectl(buildArgv(['delete', kind, name, '--ignore-not-found', '--wait=false']), environment);
     },
   };
 }
+
+/** `auth can-i` prints this, and exits with 1. */
+const isDenial = (output: string): boolean => /^no\b/.test(output);
+
+/** Not `--request-timeout`: with it, kubectl ignores a pod's ServiceAccount (kubernetes/kubernetes#93474). */
+const TIMEOUT_SECONDS = 60;
 
 async function runKubectl(
   argv: readonly string[],
@@ -45,8 +55,15 @@ async function runKubectl(
   input?: unknown,
   signal?: AbortSignal,
 ): Promise<string> {
-  const { status, stdout, stderr } = await runProgram({ argv, environment }, { input: JSON.stringify(input), signal });
-  if (status === 0) return stdout.toString();
+  const timeout = AbortSignal.timeout(TIMEOUT_SECONDS * 1000);
+  const { status, stdout, stderr } = await runProgram(
+    { argv, environment },
+    { input: JSON.stringify(input), signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]) },
+  ).catch((error: unknown) => {
+    if (!timeout.aborted || signal?.aborted === true) throw error;
+    throw new KubectlFailed(argv.join(' '), `it did not end within ${TIMEOUT_SECONDS} s`);
+  });
+  if (status === 0 || isDenial(stdout.toString())) return stdout.toString();
   throw new KubectlFailed(
     argv.join(' '),
     escapeAndTruncateLine(stderr.split('\n').at(-1) || `it exited with ${status}`),

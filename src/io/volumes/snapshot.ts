@@ -17,6 +17,7 @@ export const NODE_LABEL = 'ledgerhold/node';
 export const ATTEMPT = { network: 'ledgerhold/network', slot: 'ledgerhold/slot', fence: 'ledgerhold/fence' } as const;
 
 const Claim = z.object({
+  metadata: z.object({ annotations: z.record(z.string(), z.string()).optional() }).optional(),
   spec: z.object({
     accessModes: z.array(z.string()).min(1),
     storageClassName: z.string().optional(),

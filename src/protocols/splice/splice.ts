@@ -7,6 +7,7 @@ import { appReader, ledgerReader } from '../canton/roles.ts';
 import { buildStartSteps } from '../canton/start-steps.ts';
 import { deduplicationWaits } from '../canton/waits.ts';
 import type { Protocol } from '../protocol.ts';
+import { VOLUME_CONTENTS } from '../volumes.ts';
 import { buildComposeEnvironment } from './compose.ts';
 import { parseAbsenceReading, parseIdentitiesReading } from './identities.ts';
 import { spliceOrdering } from './ordering.ts';
@@ -25,7 +26,11 @@ export const splice: Protocol = {
     'validator-app': appReader,
     participant: ledgerReader,
   }),
-  contents: { 'splice-identities-json': parseIdentitiesReading, [ABSENT_CONTENT]: parseAbsenceReading },
+  contents: {
+    'splice-identities-json': parseIdentitiesReading,
+    ...VOLUME_CONTENTS,
+    [ABSENT_CONTENT]: parseAbsenceReading,
+  },
   sameIdentity: [['identities', 'participant']],
   restore: {
     maxAgeDays: 30,

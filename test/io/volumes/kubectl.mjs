@@ -1,5 +1,6 @@
 // A stand-in of `kubectl` for volumes and their snapshots. The folder CLUSTER has a folder with files for each claim, and for
-// each snapshot a copy of it and a JSON file. A file named `slow`, `locked` or `stuck-CLAIM` there makes snapshots fail.
+// each snapshot a copy of it and a JSON file. A file named `slow`, `locked` or `stuck-CLAIM` there makes snapshots fail,
+// and so does `no-rights`, `no-class` or `no-pod`.
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +13,7 @@ const { values, positionals } = parseArgs({
   options: {
     context: text,
     namespace: { ...text, short: 'n' },
-    'request-timeout': text,
+    'field-selector': text,
     output: { ...text, short: 'o' },
     filename: { ...text, short: 'f' },
     patch: { ...text, short: 'p' },
@@ -96,6 +97,18 @@ function apply() {
 const VERBS = {
   create: () => answer(create()),
   'get persistentvolumeclaim': () => answer(claimOf(name)),
+  'auth can-i': () => {
+    process.stdout.write(isSet('no-rights') ? 'no\n' : 'yes\n');
+    process.exitCode = isSet('no-rights') ? 1 : 0;
+  },
+  'get volumesnapshotclasses': () => {
+    const annotations = { 'snapshot.storage.kubernetes.io/is-default-class': 'true' };
+    answer({ items: isSet('no-class') ? [] : [{ metadata: { name: 'premium', annotations }, driver: 'pd.csi.storage.gke.io' }] });
+  },
+  'get pods': () => {
+    const volumes = readdirSync(claimed('')).map((claimName) => ({ persistentVolumeClaim: { claimName } }));
+    answer({ items: isSet('no-pod') ? [] : [{ spec: { volumes } }] });
+  },
   'get pvc': () => process.stdout.write(claimOf(name).spec.volumeName),
   'get volumesnapshot': () => answer(snapshotOf(name)),
   'get volumesnapshots': () => answer(list()),

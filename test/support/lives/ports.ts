@@ -100,7 +100,7 @@ function installMachine(): void {
   replaceFunction(refillReserveFile, () => doNothing);
   replaceFunction(probeStateFolder, () => doNothing);
   replaceFunction(assertSeparateFolder, () => doNothing);
-  replaceFunction(restartStoppedNodesOrWarn, () => doNothing);
+  replaceFunction(restartStoppedNodesOrWarn, () => async () => []);
   replaceFunction(findErrorIfNodeHalted, () => doNothing);
   replaceFunction(describeUnreadableServiceState, () => () => undefined);
   replaceFunction(openCheckpointsIfOwnVault, () => doNothing);

@@ -20,6 +20,8 @@ export interface CapturePorts {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
+  /** Called before a service of the node is stopped. If it rejects, the service keeps running. */
+  readonly beforeStop?: ((component: string) => Promise<void>) | undefined;
 }
 
 /** A way to dump a database. `content` is its format, as recorded in `Artifact.content`. */

@@ -1,11 +1,11 @@
-import { link, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { link, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import { syncFolder, writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { createLeaseHolderId, isHolderDeadOrMachineRebooted } from '../../../local/holder.ts';
+import { createLeaseHolderId, isHolderDeadOrMachineRebooted, isHolderVisible } from '../../../local/holder.ts';
 import { matchOwnerOfParent, writeInStateFolder } from '../../../local/state-folder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 
@@ -23,7 +23,7 @@ export type HaltNote = z.infer<typeof HaltNote>;
 /** Another Ledgerhold process has stopped the service, and may still be capturing it. */
 export const HaltedElsewhere = defineError('HaltedElsewhere', 'external', (node: string, at: string, file: string) => [
   `another run has stopped ${node} at ${at}, and has not started it again yet`,
-  `Wait for it. If that was another container, or another machine with this folder: start ${node}, then remove ${file}.`,
+  `Wait for it. If its process is gone, \`serve\` and \`doctor\` start ${node} once ${file} is a minute old.`,
 ]);
 
 /** A backup stopped the node, and restarting it failed. */
@@ -66,6 +66,21 @@ type HaltTarget = Pick<HaltNote, 'node' | 'component'>;
 const getHaltNotePath = (folder: string, { node, component }: HaltTarget): string =>
   join(folder, `${node}-${component}.json`);
 
+/** The process that has stopped a service touches its note, which shows its end to another pod or machine. */
+const TOUCH_MS = 5_000;
+const MAX_SILENCE_MS = 60_000;
+
+/** Whether the process that wrote a note has ended. */
+export async function isHolderGone(holder: string, file: string): Promise<boolean> {
+  if (isHolderDeadOrMachineRebooted(holder)) return true;
+  if (isHolderVisible(holder)) return false;
+  const touched = await stat(file).catch((error: unknown) => {
+    if (getErrorCode(error) === 'ENOENT') return undefined;
+    throw error;
+  });
+  return touched !== undefined && Math.abs(Date.now() - touched.mtimeMs) > MAX_SILENCE_MS;
+}
+
 /**
  * Runs `work` while the service is stopped, and always restarts the service. If this process is killed, a note on disk
  * lets `restartAbandonedServices` restart it. If the restart fails, rejects with `LeftStopped` and keeps the note.
@@ -80,6 +95,8 @@ export async function withServiceStopped<T>(
   signal.throwIfAborted();
   const note = await createHaltNoteExclusively(target, ports);
   const since = performance.now();
+  const touch = () => utimes(getHaltNotePath(ports.folder, target), new Date(), new Date()).catch(() => {});
+  const heartbeat = setInterval(() => void touch(), TOUCH_MS);
   const stopAndWork = async () => {
     await service.stop({ ...ports.service, signal });
     signal.throwIfAborted();
@@ -92,7 +109,7 @@ export async function withServiceStopped<T>(
     service,
     ports,
     'error' in result ? `before that: ${getErrorMessage(result.error)}` : done,
-  );
+  ).finally(() => clearInterval(heartbeat));
   if ('error' in result) throw result.error;
   return { value: result.value, milliseconds: performance.now() - since };
 }
@@ -125,7 +142,7 @@ export async function restartAbandonedServices(
   for (const { file } of await readHaltNotes(ports)) {
     // Read again, because starting the service before may have taken minutes.
     const note = await readHaltNote(file);
-    if (note === undefined || (note.holder !== null && !isHolderDeadOrMachineRebooted(note.holder))) continue;
+    if (note === undefined || (note.holder !== null && !(await isHolderGone(note.holder, file)))) continue;
     const { node, component, at } = note;
     const service = findService(note);
     if (service !== undefined) onStart(note);

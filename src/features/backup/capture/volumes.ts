@@ -1,9 +1,10 @@
 import { toInstant } from '../../../core/names.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
-import type { Captured } from '../../../core/sets/receipts.ts';
+import { type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { openSession, queryRequiredValue } from '../../../io/postgres/sessions/session.ts';
+import type { Session } from '../../../io/postgres/sessions/session-port.ts';
 import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
@@ -95,8 +96,27 @@ export async function assertPostgresSafeToSnapshot(
     if ((await queryRequiredValue(session, elsewhere)) !== '0') {
       throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
     }
+    if (await isLogOnAnotherVolume(session)) {
+      throw new VolumeNotWhole(component, 'its server has `pg_wal` on another volume than its data folder');
+    }
   } finally {
     await session.close();
+  }
+}
+
+/**
+ * SQL does not show links or mounts, so the server's shell compares the devices. False if this user may not run programs
+ * there, or the server has no `stat`. The session cannot be used afterwards.
+ */
+async function isLogOnAnotherVolume(session: Session): Promise<boolean> {
+  if ((await queryRequiredValue(session, "SELECT pg_has_role('pg_execute_server_program', 'USAGE')")) !== 't') return false;
+  const compare = 'a=$(stat -Lc %d .) && b=$(stat -Lc %d pg_wal) || exit 0; [ $a = $b ] || exit 42';
+  try {
+    await session.run(`COPY (SELECT WHERE false) TO PROGRAM '${compare}'`);
+    return false;
+  } catch (error) {
+    if (!(error instanceof CaptureFailed)) throw error;
+    return error.message.includes('exit code 42');
   }
 }
 

@@ -3,7 +3,7 @@ import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../.
 import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
-import { fetchVolumeClaim } from '../../../io/volumes/snapshot.ts';
+import { assertClaimCanBeSnapshotted } from '../../../io/volumes/preflight.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import {
@@ -22,7 +22,7 @@ export const assertVolumeCanBeSnapshotted = async (
 ): Promise<unknown> =>
   'ebs' in volume
     ? (await openEbs()).look(volume)
-    : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
+    : assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal));
 
 /** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
 export async function assertDatabaseVolumeSafeToSnapshot(

@@ -92,6 +92,53 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining(name) } });
   });
 
+  test.each([
+    ['no-rights', 'may not create volumesnapshots'],
+    ['no-class', 'no default VolumeSnapshotClass'],
+    ['no-pod', 'no running pod mounts it'],
+  ])('is refused before the writers stop in a cluster with %s', async (flag, why) => {
+    const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
+    await writeFile(join(folder, 'stop.yaml'), config.replace("stop: 'true'", 'stop: touch stopped'));
+    await writeFile(inCluster(flag), '');
+    const { json } = await cli('backup', '--config', 'stop.yaml');
+    await rm(inCluster(flag));
+    expect(json).toMatchObject({ code: 'CANNOT_SNAPSHOT', error: { message: expect.stringContaining(why) } });
+    expect(await readdir(folder)).not.toContain('stopped');
+  });
+
+  test('is refused if its server has pg_wal on another volume', async () => {
+    const other = await startThrowawayPostgres({ settings: CRASH_SAFE_SETTINGS });
+    const log = join(other.socketDir, 'data', 'pg_wal');
+    await rename(log, `${log}-old`);
+    const elsewhere = await mkdtemp('/dev/shm/ledgerhold-wal-');
+    await symlink(elsewhere, log);
+    const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), PARTICIPANT: other.url('postgres') } });
+    await rm(log);
+    await rm(elsewhere, { recursive: true });
+    await rename(`${log}-old`, log);
+    await other.stop();
+    expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining('pg_wal') } });
+  });
+
+  test('is snapshotted without `quiesce` while a writer is connected, once for both databases', async () => {
+    const config = (await readFile(join(folder, 'ledgerhold.yaml'), 'utf8'))
+      .replace(/ +quiesce.*\n/, '')
+      .replace('./vault', './running-vault')
+      .replace('env: SEQUENCER }', '$&, volume: { namespace: canton, claim: pg-data }');
+    await writeFile(join(folder, 'running.yaml'), config);
+    const run = (...args: string[]) => cli(...args, '--config', 'running.yaml');
+    const writer = await connectPostgres(server.url('participant'));
+    const backup = await run('backup');
+    await writer.end();
+    expect(backup).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
+    const [snapshot = '', ...others] = await snapshots();
+    expect(others).toEqual([]);
+    expect(await run('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
+    expect(await run('restore', 'plan', '--out', 'running.json')).toMatchObject({ exit: 0 });
+    expect(await run('restore', 'apply', 'running.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
+    await rm(inCluster(`snapshots/${snapshot}`));
+  });
+
   test('its snapshot is deleted if another volume is not ready in time, or the run names the leftover', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     const second = 'volume: { namespace: canton, claim: seq-data, readyWithin: 1 second }';

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -131,9 +131,12 @@ describe('a service that a killed process has left stopped', () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('a service on another machine is left alone', async () => {
+  test('a service that another pod has stopped is started once its note is no longer touched', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
     expect(await restartAbandonedServices(ports, () => service())).toEqual([]);
+    const touched = new Date(Date.now() - 61_000);
+    await utimes(join(folder, 'replica-state.json'), touched, touched);
+    expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ node: 'replica' }]);
   });
 
   test('is reported if it is no longer in the config', async () => {
