@@ -13,7 +13,7 @@ RUN apt-get update \
   && apt-get install --yes --no-install-recommends ca-certificates postgresql-common \
   && /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y \
   && apt-get install --yes --no-install-recommends postgresql-client-14 postgresql-client-15 postgresql-client-16 \
-    postgresql-client-17 postgresql-client-18 \
+    postgresql-client-17 postgresql-client-18 kubernetes-client \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 1000 -g 1000 -m 0700 /var/lib/ledgerhold \
   && ln -s /opt/ledgerhold/dist/ledgerhold.js /usr/local/bin/ledgerhold

@@ -1,5 +1,4 @@
 # A Splice validator, seen from a container in its network. Replace each value that is marked with put-your.
-# The paths are the same in the Helm chart, so this also serves as its `config`.
 network: my-validator
 
 # Best a bucket or another disk: { s3: { bucket: my-backups, region: eu-central-1, account: '111111111111' } }
@@ -17,14 +16,18 @@ nodes:
     every: 4 hours
     identities:
       url: http://validator:5003/api/validator
-      auth:
-        tokenUrl: https://put-your-login-host-here/oauth/token
-        clientId: put-your-client-id-here
-        clientSecret: { file: /run/secrets/ledgerhold/client-secret }
-        audience: https://canton.network.global
+      # Splice's default, without authentication. After `start.sh -a`, see docs/protocols/splice-identities.md.
+      auth: { unsafe: { user: ledger-api-user, audience: 'https://canton.network.global' } }
     components:
-      # Each file has one line, such as postgres://cnadmin:PASSWORD@postgres-splice/validator
-      validator-app: { postgres: { url: { file: /run/secrets/ledgerhold/validator-db-url } } }
-      participant: { postgres: { url: { file: /run/secrets/ledgerhold/participant-db-url } } }
+      # The file has SPLICE_DB_PASSWORD of Splice's .env.
+      validator-app:
+        postgres:
+          url: postgres://cnadmin@postgres-splice/validator
+          password: { file: /run/secrets/ledgerhold/db-password }
+      participant:
+        postgres:
+          # After `start.sh -m ID`, and before Splice 0.6.8, the name is participant-ID.
+          url: postgres://cnadmin@postgres-splice/participant
+          password: { file: /run/secrets/ledgerhold/db-password }
 
 retention: { keepLast: 12, daily: 14, weekly: 2 }

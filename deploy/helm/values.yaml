@@ -38,6 +38,9 @@ port: 9464
 # Leads the host and path of the config's console.url to the console. The metrics stay inside the cluster.
 ingress: { enabled: false, className: '', annotations: {}, tlsSecret: '' }
 
+# Lets the pod take, list and delete volume snapshots in its namespace. Makes a Role and a read-only ClusterRole.
+rbac: { snapshots: false }
+
 serviceAccount:
   # Such as eks.amazonaws.com/role-arn, for a vault in S3.
   annotations: {}

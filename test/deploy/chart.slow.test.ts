@@ -23,6 +23,7 @@ const EVERYTHING = {
   serviceMonitor: { enabled: true, labels: { release: 'prometheus' } },
   prometheusRule: { enabled: true, labels: { release: 'prometheus' } },
   dashboard: { enabled: true },
+  rbac: { snapshots: true },
   serviceAccount: { annotations: { a: 'b' } },
   env: [{ name: 'A', value: 'b' }],
   extraVolumes: [{ name: 'more', emptyDir: {} }],
@@ -86,6 +87,20 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(new Set(scopes)).toEqual(
       new Set([`namespace=ledger, service=${findResource(resources, 'Service').metadata.name}`]),
     );
+  });
+
+  test('gives the pod a token only with `rbac.snapshots`', () => {
+    expect(JSON.stringify(findResource(resources, 'Deployment'))).toContain('"automountServiceAccountToken":true');
+    expect(JSON.stringify(renderChart({ config: 'network: acme' }))).not.toMatch(/Token":true|Role/);
+  });
+
+  test.each(['# volume:', 'volume:'])('its values for Splice give a valid config with "%s"', async (volume) => {
+    const text = read(`${CHART}/values-splice.yaml`)
+      .replace('age1-put-your-recipient-here', (await generateAgeIdentity()).recipient)
+      .replaceAll('put-your-', '')
+      .replaceAll('# volume:', volume);
+    const config = findResource(renderChart(parse(text)), 'ConfigMap').data?.['ledgerhold.yaml'] ?? '';
+    expect(parseConfig('ledgerhold.yaml', config).nodes).toMatchObject([{ protocol: 'splice' }]);
   });
 
   test('stops serve during a restore, and gives it no identity', () => {

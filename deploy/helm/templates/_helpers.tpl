@@ -39,7 +39,7 @@ metadata:
     {{- with $values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   serviceAccountName: {{ $name }}
-  automountServiceAccountToken: false
+  automountServiceAccountToken: {{ ($values.rbac).snapshots | default false }}
   enableServiceLinks: false
   restartPolicy: {{ ternary "Always" "Never" (eq .component "serve") }}
   terminationGracePeriodSeconds: 90

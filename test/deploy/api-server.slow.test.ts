@@ -1,0 +1,142 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { RestorePlan } from '../../src/core/restore/plan.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { runCli } from '../support/cli/cli.ts';
+import { type ApiServer, defineSnapshotResource, startApiServer } from '../support/deploy/api-server.ts';
+import { CHART } from '../support/deploy/chart.ts';
+import { describeWithPrograms } from '../support/deploy/tools.ts';
+import { describeWithPostgres } from '../support/postgres.ts';
+import { pollUntilDefined } from '../support/processes.ts';
+import { appendEvent, startVolumeDatabases } from '../support/sets/volume-databases.ts';
+
+const SNAPSHOTS = 'snapshot.storage.k8s.io/v1';
+const CLAIM = 'pg-data-postgres-0';
+
+function defineTests() {
+  let folder = '';
+  let api: ApiServer;
+  let postgres: ThrowawayPostgres;
+  let env: Record<string, string>;
+  const kubectl = (words: string, input?: object) => api.run(['kubectl', ...words.split(' ')], input);
+  const create = (...items: object[]) => kubectl('create -f -', { apiVersion: 'v1', kind: 'List', items });
+  const setStatus = (object: string, status: object, subresource = ' --subresource=status') =>
+    kubectl(`patch ${object} --type=merge -p ${JSON.stringify({ status })}${subresource}`);
+  const listSnapshots = async () => (await kubectl('get volumesnapshots -o name')).split('\n').filter(Boolean);
+  const install = (values: object) =>
+    api.run(['helm', 'upgrade', '--install', 'ledgerhold', CHART, '-f', `${CHART}/values-splice.yaml`, '-f', '-'], values);
+  const cli = async (...args: string[]) => {
+    const { exit, json } = await runCli([...args, '--json'], { cwd: folder, env });
+    return { exit, json: json() };
+  };
+  const expectRefusal = async (why: string) =>
+    expect((await cli('backup')).json).toMatchObject({ error: { message: expect.stringContaining(why) } });
+
+  /** Runs a backup, and plays the snapshot controller. Resolves to the snapshot. */
+  async function backUp(slot: string): Promise<string> {
+    const earlier = await listSnapshots();
+    const running = cli('backup', '--slot', slot);
+    const findNew = async () => (await listSnapshots()).find((each) => !earlier.includes(each));
+    const snapshot = await pollUntilDefined(findNew, 'a snapshot', 1000);
+    const status = { creationTime: new Date().toISOString(), readyToUse: true, boundVolumeSnapshotContentName: 'one' };
+    await setStatus(snapshot, status, '');
+    expect(await running).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
+    return snapshot;
+  }
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'ledgerhold-api-'));
+    postgres = await startVolumeDatabases();
+    await appendEvent(postgres, 1000);
+    api = await startApiServer(folder);
+    const labels = { 'pod-security.kubernetes.io/warn': 'restricted' };
+    await create(
+      { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'validator', labels } },
+      defineSnapshotResource('VolumeSnapshot', 'volumesnapshots', 'Namespaced'),
+      defineSnapshotResource('VolumeSnapshotContent', 'volumesnapshotcontents', 'Cluster'),
+      defineSnapshotResource('VolumeSnapshotClass', 'volumesnapshotclasses', 'Cluster'),
+      {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { name: CLAIM, annotations: { 'volume.kubernetes.io/storage-provisioner': 'disk.test' } },
+        spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+      },
+    );
+    await kubectl('wait --for=condition=Established crd --all --timeout=5m');
+    await setStatus(`pvc/${CLAIM}`, { capacity: { storage: '1Gi' } });
+    await install({});
+    const account = await api.logIn((await kubectl('create token ledgerhold')).trim());
+    env = { ...account, PARTICIPANT: postgres.url('participant'), SEQUENCER: postgres.url('sequencer') };
+    await generateSigningKeyFile(join(folder, 'signing-key.pem'));
+    const volume = `volume: { namespace: validator, claim: ${CLAIM} }`;
+    await writeFile(
+      join(folder, 'ledgerhold.yaml'),
+      `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+retention: { keepLast: 1 }
+nodes:
+  - name: node-1
+    protocol: canton
+    components:
+      participant: { postgres: { url: { env: PARTICIPANT }, ${volume} } }
+      sequencer: { postgres: { url: { env: SEQUENCER }, ${volume} } }
+`,
+    );
+  });
+  afterAll(async () => {
+    await api.stop();
+    await postgres.stop();
+    await rm(folder, { recursive: true });
+  });
+
+  test('is refused a snapshot until it has the rights, a class for its driver, and a claim that a pod mounts', async () => {
+    await expectRefusal('(Forbidden)');
+    await install({ rbac: { snapshots: true } });
+    const defineClass = (driver: string) => ({
+      apiVersion: SNAPSHOTS,
+      kind: 'VolumeSnapshotClass',
+      metadata: { name: driver, annotations: { 'snapshot.storage.kubernetes.io/is-default-class': 'true' } },
+      driver,
+    });
+    await create(defineClass('other.test'));
+    await expectRefusal('no default VolumeSnapshotClass for disk.test');
+    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: CLAIM } }];
+    const spec = { containers: [{ name: 'postgres', image: 'postgres' }], volumes };
+    await create(defineClass('disk.test'), { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'postgres-0' }, spec });
+    await expectRefusal('no running pod mounts it');
+    await setStatus('pod/postgres-0', { phase: 'Running' });
+    expect(await listSnapshots()).toEqual([]);
+  });
+
+  test('takes and prunes snapshots, and restores a claim from one', async () => {
+    await create({
+      apiVersion: SNAPSHOTS,
+      kind: 'VolumeSnapshotContent',
+      metadata: { name: 'one' },
+      spec: { driver: 'disk.test', deletionPolicy: 'Delete' },
+      status: { snapshotHandle: 'handle' },
+    });
+    await backUp('first');
+    const snapshot = await backUp('second');
+    expect(await cli('verify', '--deep')).toMatchObject({ exit: 0 });
+    expect(await cli('prune')).toMatchObject({ exit: 0 });
+    expect(await listSnapshots()).toEqual([snapshot]);
+
+    const { deployment } = (await cli('restore', 'plan', '--out', 'plan.json')).json['plan'] as RestorePlan;
+    const extract = deployment.stop.find(({ run }) => run.startsWith('ledgerhold '))?.run ?? '';
+    expect(await cli(...extract.split(' ').slice(1))).toMatchObject({ exit: 0 });
+    await kubectl(`delete pvc ${CLAIM}`);
+    await create(JSON.parse(await readFile(join(folder, 'participant-claim-2.json'), 'utf8')));
+    expect(await kubectl(`get pvc ${CLAIM} -o jsonpath={.spec.dataSource.name}`)).toBe(snapshot.split('/')[1]);
+    expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
+  });
+}
+
+describeWithPrograms(['helm', 'kubectl', 'kube-apiserver', 'etcd'], 'the chart’s ServiceAccount', () =>
+  describeWithPostgres('at a real API server', defineTests),
+);
