@@ -5,15 +5,21 @@ COPY package.json package-lock.json ./
 # No package needs its install script here, and one of them would download a second Node.js.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-RUN node scripts/build.ts && chmod 755 dist/ledgerhold.js && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+RUN node scripts/build.ts && chmod 755 dist/ledgerhold.js
+# The SDKs of Google and Azure are optional peers, which pruning would remove.
+RUN for sdk in @google-cloud/storage @azure/storage-blob @azure/identity; do \
+    npm pkg delete "devDependencies.$sdk" "peerDependenciesMeta.$sdk"; \
+  done \
+  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
 FROM node:24-bookworm-slim
-# A dump is taken by the pg_dump of the server's own version, so each version is here, from PostgreSQL's own packages.
+# Dumps and restore tests use the server's own version, so each version is here, from PostgreSQL's own packages.
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends ca-certificates postgresql-common \
   && /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y \
-  && apt-get install --yes --no-install-recommends postgresql-client-14 postgresql-client-15 postgresql-client-16 \
-    postgresql-client-17 postgresql-client-18 kubernetes-client \
+  && echo 'create_main_cluster = false' >> /etc/postgresql-common/createcluster.conf \
+  && apt-get install --yes --no-install-recommends postgresql-14 postgresql-15 postgresql-16 postgresql-17 postgresql-18 \
+    kubernetes-client \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 1000 -g 1000 -m 0700 /var/lib/ledgerhold \
   && ln -s /opt/ledgerhold/dist/ledgerhold.js /usr/local/bin/ledgerhold

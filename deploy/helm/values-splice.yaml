@@ -20,6 +20,8 @@ config:
   vault: { folder: /var/lib/ledgerhold/vault }
   encryption: { recipients: [age1-put-your-recipient-here] }
   signing: { keyFile: /run/secrets/ledgerhold/signing-key.pem }
+  # Only of dumps. The restored databases need room on the pod's volume: see persistence.size.
+  restoreTests: { every: 7 days }
   retention: { keepLast: 12, daily: 14, weekly: 2 }
   nodes:
     - name: validator-1
