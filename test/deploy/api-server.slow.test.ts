@@ -27,7 +27,10 @@ function defineTests() {
     kubectl(`patch ${object} --type=merge -p ${JSON.stringify({ status })}${subresource}`);
   const listSnapshots = async () => (await kubectl('get volumesnapshots -o name')).split('\n').filter(Boolean);
   const install = (values: object) =>
-    api.run(['helm', 'upgrade', '--install', 'ledgerhold', CHART, '-f', `${CHART}/values-splice.yaml`, '-f', '-'], values);
+    api.run(
+      ['helm', 'upgrade', '--install', 'ledgerhold', CHART, '-f', `${CHART}/values-splice.yaml`, '-f', '-'],
+      values,
+    );
   const cli = async (...args: string[]) => {
     const { exit, json } = await runCli([...args, '--json'], { cwd: folder, env });
     return { exit, json: json() };

@@ -10,7 +10,11 @@ export const ROOT = join(import.meta.dirname, '../../..');
 export const CHART_TOOLS = join(process.env['LEDGERHOLD_CACHE'] ?? join(homedir(), '.cache/ledgerhold'), 'chart-tools');
 
 /** The second folder is that of `scripts/install-conda-servers.sh`. */
-const PATH = [join(CHART_TOOLS, 'bin'), join(CHART_TOOLS, '../conda-servers/bin'), ...(process.env['PATH'] ?? '').split(delimiter)];
+const PATH = [
+  join(CHART_TOOLS, 'bin'),
+  join(CHART_TOOLS, '../conda-servers/bin'),
+  ...(process.env['PATH'] ?? '').split(delimiter),
+];
 export const TOOLS_PATH = PATH.join(delimiter);
 
 /** `describe`, skipped by name without these programs, except in CI, where that is a failure. */

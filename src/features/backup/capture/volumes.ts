@@ -109,14 +109,17 @@ export async function assertPostgresSafeToSnapshot(
  * there, or the server has no `stat`. The session cannot be used afterwards.
  */
 async function isLogOnAnotherVolume(session: Session): Promise<boolean> {
-  if ((await queryRequiredValue(session, "SELECT pg_has_role('pg_execute_server_program', 'USAGE')")) !== 't') return false;
+  if ((await queryRequiredValue(session, "SELECT pg_has_role('pg_execute_server_program', 'USAGE')")) !== 't')
+    return false;
   const compare = 'a=$(stat -Lc %d .) && b=$(stat -Lc %d pg_wal) || exit 0; [ $a = $b ] || exit 42';
   try {
     await session.run(`COPY (SELECT WHERE false) TO PROGRAM '${compare}'`);
     return false;
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
-    return error.message.includes('exit code 42');
+    // Over TCP, the exit code is in the detail of the server's error, in the server's language.
+    const { detail = error.message } = (error.cause ?? {}) as { readonly detail?: string };
+    return /\b42$/m.test(detail);
   }
 }
 

@@ -112,7 +112,10 @@ nodes:
     await rename(log, `${log}-old`);
     const elsewhere = await mkdtemp('/dev/shm/ledgerhold-wal-');
     await symlink(elsewhere, log);
-    const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), PARTICIPANT: other.url('postgres') } });
+    const { json } = await runCli(['backup', '--json'], {
+      cwd: folder,
+      env: { ...env(), PARTICIPANT: other.url('postgres') },
+    });
     await rm(log);
     await rm(elsewhere, { recursive: true });
     await rename(`${log}-old`, log);
