@@ -19,7 +19,6 @@ export function addStockToolsRemedy(error: unknown, { ctx, plan, request, option
     if (target.kind !== 'database') return [];
     const file = `${component}.dump`;
     const name = quoteShellArg(target.database);
-    const isEncrypted = artifact.encodings.includes('age');
     const { identity } = request;
     return [
       formatExtractComponentCommand(ctx, {
@@ -27,7 +26,7 @@ export function addStockToolsRemedy(error: unknown, { ctx, plan, request, option
         set: plan.set,
         component,
         file,
-        isEncrypted,
+        encodings: artifact.encodings,
         identity,
       }),
       // `createdb` fails if the name is taken, where `pg_restore` would go on and write into that database.

@@ -1,5 +1,6 @@
 import type { Config } from '../../../config/schema.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { Encoding } from '../../../core/sets/receipts.ts';
 import { quoteShellPath } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
@@ -11,20 +12,26 @@ interface FetchOptions {
   readonly set: string;
   readonly component: string;
   readonly file: string;
-  readonly isEncrypted: boolean;
+  readonly encodings: readonly Encoding[];
   readonly identity: string | undefined;
 }
 
 /** Formats the command that writes one component of a set to a file. */
 export function formatExtractComponentCommand(
   ctx: VaultContext,
-  { vault, set, component, file, isEncrypted, identity = 'IDENTITY' }: FetchOptions,
+  { vault, set, component, file, encodings, identity = 'IDENTITY' }: FetchOptions,
 ): string {
   return ctx.formatCommand(['restore', '--only', component, '--set', set, '--to', quoteShellPath(file)], {
     ...ctx.access,
     ...(ctx.access.vault !== undefined && { vault: formatVaultAddress(ctx, vault) }),
-    ...(isEncrypted && { identity }),
+    ...pickIdentity(encodings, identity),
   });
+}
+
+/** The option that decrypts such files. Only KMS opens an envelope, and it opens the age files from AWS too. */
+function pickIdentity(encodings: readonly Encoding[], identity: string): { identity?: string } {
+  if (encodings.includes('kms-envelope-v1')) return { identity: 'kms' };
+  return encodings.includes('age') ? { identity } : {};
 }
 
 interface PlanCommandOptions {
@@ -67,11 +74,10 @@ export function formatApplyCommands(
   file: string,
   identity = 'FILE',
 ): ApplyCommands {
-  const isEncrypted = plan.components.some(
-    ({ artifact, target }) =>
-      (target.kind === 'database' || target.kind === 'node') && artifact.encodings.includes('age'),
+  const encodings = plan.components.flatMap(({ artifact, target }) =>
+    target.kind === 'database' || target.kind === 'node' ? artifact.encodings : [],
   );
-  const options = { ...pickAccessBeyondPlan(ctx.access), ...(isEncrypted && { identity }) };
+  const options = { ...pickAccessBeyondPlan(ctx.access), ...pickIdentity(encodings, identity) };
   const apply = ['restore', 'apply', quoteShellPath(file)];
   // If the ledger itself checks that the old node is stopped, `--fenced` is only needed when that check is inconclusive.
   const checksFence =

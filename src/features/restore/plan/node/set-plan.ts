@@ -9,6 +9,7 @@ import {
   planRestore,
   type RestorePlan,
 } from '../../../../core/restore/plan.ts';
+import type { Encoding } from '../../../../core/sets/receipts.ts';
 import { getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
 import { SNAPSHOT_CONTENT } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -73,13 +74,13 @@ export async function buildSetPlan(
     configured !== undefined && known
       ? await findCrossRegionSnapshotCopies(configured, vault, set.manifest)
       : undefined;
-  const formatExtractCommand = (component: string, file: string, isEncrypted: boolean) =>
+  const formatExtractCommand = (component: string, file: string, encodings: readonly Encoding[]) =>
     formatExtractComponentCommand(ctx, {
       vault,
       set: set.report.set,
       component,
       file,
-      isEncrypted,
+      encodings,
       identity: request.identity,
     });
   const { only, fitting } = request;
@@ -94,8 +95,8 @@ export async function buildSetPlan(
     manifest: set.manifest,
     digest: sha256,
     artifacts: Object.fromEntries(artifacts.map(({ component, artifact }) => [component, artifact])),
-    targets: await resolveTargets(set, found?.node, { vault, copies: copies?.snapshots }, (component, isEncrypted) =>
-      formatExtractCommand(component, 'FILE', isEncrypted),
+    targets: await resolveTargets(set, found?.node, { vault, copies: copies?.snapshots }, (component, encodings) =>
+      formatExtractCommand(component, 'FILE', encodings),
     ),
     notes: mergeNotes(
       listIdentityNotes(set),
@@ -107,10 +108,8 @@ export async function buildSetPlan(
     deployment: await buildStopAndStartSteps(configured, found?.node, getProtocol(protocol), restored),
     protocol: getProtocol(protocol),
   };
-  const formatVolumeClaimExtractCommand = (component: string, file: string) => {
-    const isEncrypted = input.artifacts[component]?.encodings.includes('age') === true;
-    return formatExtractCommand(component, file, isEncrypted);
-  };
+  const formatVolumeClaimExtractCommand = (component: string, file: string) =>
+    formatExtractCommand(component, file, input.artifacts[component]?.encodings ?? []);
   if (configured === undefined || found === undefined) {
     return {
       plan: addVolumeReplacementSteps(
@@ -222,7 +221,7 @@ async function resolveTargets(
   { manifest, proof }: VerifiedSet,
   node: PreparedNode | undefined,
   { vault, copies }: { readonly vault: Vault; readonly copies: RegionCopies['snapshots'] | undefined },
-  formatExtractCommand: (component: string, encrypted: boolean) => string,
+  formatExtractCommand: (component: string, encodings: readonly Encoding[]) => string,
 ): Promise<PlanInput['targets']> {
   const targets: Record<string, PlannedTarget> = {};
   // A node with databases is stopped during the restore, so nothing can be restored through its API.
@@ -241,7 +240,7 @@ async function resolveTargets(
     } else if (running !== undefined) {
       targets[component] = { node: running.source.at };
     } else {
-      targets[component] = { how: formatExtractCommand(component, artifact.encodings.includes('age')) };
+      targets[component] = { how: formatExtractCommand(component, artifact.encodings) };
     }
   }
   return targets;

@@ -1,0 +1,16 @@
+import { expect, test } from '@jest/globals';
+import type { Encoding } from '../../../../src/core/sets/receipts.ts';
+import { formatExtractComponentCommand } from '../../../../src/features/restore/plan/commands.ts';
+import type { VaultContext } from '../../../../src/features/shared/context.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+
+test.each<[Encoding[], string | undefined]>([
+  [['zstd', 'age'], 'identity.txt'],
+  [['zstd', 'kms-envelope-v1'], 'kms'],
+  [['zstd'], undefined],
+])('the printed command for a file of %j has the identity %s', (encodings, expected) => {
+  const formatCommand: VaultContext['formatCommand'] = (_, options) => String(options?.identity);
+  const ctx = { access: {}, formatCommand } as VaultContext;
+  const file = { vault: new MemoryVault(), set: 'one/1', component: 'identities', file: 'out', encodings };
+  expect(formatExtractComponentCommand(ctx, { ...file, identity: 'identity.txt' })).toBe(String(expected));
+});
