@@ -74,7 +74,8 @@ function toNodeKeys(
   const toLogin = ({ url, ...auth }: { readonly url: string }) => ({ url, auth });
   return {
     every,
-    identities: identities && 'url' in identities ? toLogin(identities) : identities,
+    identities:
+      typeof identities === 'object' && identities !== null && 'url' in identities ? toLogin(identities) : identities,
     components: components && Object.fromEntries(entries),
     fargate: entries.some(([, each]) => 'postgres' in each) ? {} : undefined,
   };

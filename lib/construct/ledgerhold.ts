@@ -26,11 +26,12 @@ import { PublishedConfig } from '../published-config.ts';
 import { withConfigFile } from '../read-config.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
-import { isChain, merge, toConfigDocument } from './document.ts';
+import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
 import { NodeNetworks } from './node-networks.ts';
 import { grantOperator } from './operator-grants.ts';
 import {
   allowDecryptingSecret,
+  assertResourceKinds,
   assertSameEnvironment,
   assertUsableStorage,
   shareDatabaseKey,
@@ -82,6 +83,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       return { ...(vpc && { vpc }), ...(other && { stackGroup: other.node.addr.slice(0, 40) }) };
     });
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
+    assertResourceKinds(props);
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases];
     for (const each of [...given, ...stacks.values()]) if (each !== undefined) assertSameEnvironment(this, each);
     assertUsableStorage(props);
@@ -160,7 +162,13 @@ export class Ledgerhold extends Construct implements IConnectable {
 /** The stacks of the nodes that are placed into another one, by node. Throws `PropsInvalid`. */
 function readNodeStacks(own: Stack, { nodes }: LedgerholdProps): ReadonlyMap<string, Stack> {
   if (!Array.isArray(nodes as unknown)) throw new PropsInvalid('`nodes` is missing', 'List the nodes to back up.');
+  const notNode = nodes.findIndex((node) => !isPlainObject(node));
+  if (notNode >= 0)
+    throw new PropsInvalid(`nodes[${notNode}] is not a node`, 'Give an object with `name` and `protocol`.');
   const stacks = new Map(nodes.flatMap(({ name, stack }) => (stack && stack !== own ? [[name, stack] as const] : [])));
+  for (const [name, stack] of stacks)
+    if (!Stack.isStack(stack))
+      throw new PropsInvalid(`the \`stack\` of ${name} is not a Stack`, 'Give the construct, not its name.');
   const first = nodes.find((node) => !isChain(node))?.name ?? '';
   if (stacks.has(first))
     throw new PropsInvalid(`${first} is the first node, so it shares a stack with the vault`, 'Leave out its `stack`.');

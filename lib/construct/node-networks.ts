@@ -19,6 +19,12 @@ export class NodeNetworks extends Construct {
         'Give `vpc`, or leave out its subnets and security groups.',
       );
     assertSameEnvironment(this, vpc);
+    const peers = [securityGroups ?? [], connectsTo ?? []];
+    if (!peers.every((all) => Array.isArray(all) && all.every((each) => 'connections' in Object(each))))
+      throw new PropsInvalid(
+        `\`securityGroups\` or \`connectsTo\` of ${name} is not a list of constructs`,
+        'Import ids with `SecurityGroup.fromSecurityGroupId`.',
+      );
     const groups = [...(securityGroups ?? [this.#getGroup(vpc)])];
     this.connections.addSecurityGroup(...groups);
     for (const target of connectsTo ?? [])

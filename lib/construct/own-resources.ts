@@ -26,6 +26,25 @@ export function assertSameEnvironment(scope: Construct, resource: IResource | St
   }
 }
 
+const KINDS = [
+  ['bucket', 'bucketArn', 's3.IBucket'],
+  ['encryptionKey', 'keyArn', 'kms.IKey'],
+  ['signingKey', 'keyArn', 'kms.IKey'],
+  ['alarmTopic', 'topicArn', 'sns.ITopic'],
+  ['pagerTopic', 'topicArn', 'sns.ITopic'],
+] as const;
+
+/** An app in JavaScript may give a name, an ARN or another construct. Throws `PropsInvalid`. */
+export function assertResourceKinds(props: ResourceProps): void {
+  for (const [name, field, kind] of KINDS) {
+    if (props[name] === undefined || field in Object(props[name])) continue;
+    throw new PropsInvalid(
+      `\`${name}\` is not an \`${kind}\``,
+      'Give the construct. Import an existing one with its `from…Arn`.',
+    );
+  }
+}
+
 /** Refuses a bucket or key that cannot work. Of an imported one, only `doctor` can tell. Throws `PropsInvalid`. */
 export function assertUsableStorage({ bucket, encryptionKey, signingKey }: ResourceProps): void {
   if (bucket !== undefined) assertUsableBucket(bucket);

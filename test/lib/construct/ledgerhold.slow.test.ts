@@ -252,6 +252,16 @@ const createParameter = (stack: Stack) => new CfnParameter(stack, 'Given').value
 
 test.each<[string, (stack: Stack) => object, RegExp]>([
   ['no nodes', () => ({ nodes: undefined }), /`nodes` is missing/],
+  ['an empty place among the nodes', () => ({ nodes: [undefined] }), /nodes\[0\] is not a node/],
+  ['a name as a bucket', () => ({ bucket: 'acme-vault' }), /`bucket` is not an `s3\.IBucket`/],
+  ['a key as a topic', (stack) => ({ alarmTopic: new Key(stack, 'K') }), /`alarmTopic` is not an `sns\.ITopic`/],
+  ['a name as a stack', withNode(() => ({ stack: 'More' })), /`stack` of two is not a Stack/],
+  ['an address as identities', withNode(() => ({ protocol: 'splice', identities: login.url })), /identities/],
+  [
+    'ids as security groups',
+    withNode((stack) => ({ vpc: new Vpc(stack, 'V'), securityGroups: ['sg-0a1b2c3d'] })),
+    /not a list of constructs/,
+  ],
   ['a token as a name', (stack) => ({ network: createParameter(stack) }), /network: must be known at synthesis/],
   [
     'a token as a member’s account',
