@@ -36,12 +36,16 @@ import { buildMemberBucketPolicy } from '../src/core/members/policy.ts';
 import { getMemberPrefix } from '../src/core/names.ts';
 import { getRegionPartition } from '../src/core/partitions.ts';
 import { sha256 } from '../src/io/digest.ts';
+import { DEPLOYMENT_CLAIMS, type DeploymentDeps, NOT_TRIED } from './try-deployment.ts';
 
-const USAGE = `node scripts/try-on-aws.ts --account DIGITS --region REGION
+const USAGE = `node scripts/try-on-aws.ts --account DIGITS --region REGION [--network NAME] [--database INSTANCE]
 
 Tries on real AWS what the tests take for granted about it, because AWS's pages contradict each other or no emulator
 does it. Makes a stack with two small buckets and a role, which cost less than a cent, and deletes them again. Needs
-credentials of an administrator of this account, best of one for experiments.`;
+credentials of an administrator of this account, best of one for experiments.
+
+--network also reads the snapshots and functions of a deployed network: run it in both accounts. --database takes one
+snapshot of this RDS instance, and deletes it.`;
 
 const STACK = 'ledgerhold-try-on-aws';
 const NETWORK = 'try';
@@ -52,11 +56,8 @@ const FILE = 'chain/file';
 /** The name of no snapshot or cluster. */
 const ABSENT = `ledgerhold-absent-${randomUUID()}`;
 
-interface Deps {
-  readonly account: string;
-  readonly region: string;
+interface Deps extends DeploymentDeps {
   readonly s3: S3Client;
-  readonly rds: RDSClient;
   /** Bucket names: `vault` is set up like a vault's bucket, and `bucket` like a member's, with its policy. */
   readonly vault: string;
   readonly bucket: string;
@@ -196,6 +197,7 @@ const CLAIMS: readonly Claim[] = [
     observe: ({ region }) =>
       describeOutcome(new IAMClient({ region }).send(new GetRoleCommand({ RoleName: 'AWSServiceRoleForRDS' }))),
   },
+  ...DEPLOYMENT_CLAIMS,
 ];
 
 const NARROW_RDS = Object.entries({ 'rds:DescribeDBSnapshots': 'snapshot', 'rds:DeleteDBCluster': 'cluster' }).map(
@@ -239,9 +241,7 @@ const TEMPLATE = {
   },
 };
 
-interface AwsTarget {
-  readonly account: string;
-  readonly region: string;
+interface AwsTarget extends Omit<DeploymentDeps, 'rds'> {
   /** An emulator's URL, if a test runs this script. */
   readonly endpoint?: string;
 }
@@ -311,6 +311,10 @@ async function reportClaims(deps: Deps, stop: AbortSignal): Promise<number> {
   for (const { what, page, assumed, observe } of CLAIMS) {
     stop.throwIfAborted();
     const result = await observe(deps).catch((error: Error) => `${error.name}: ${error.message}`);
+    if (result.startsWith(NOT_TRIED)) {
+      console.log(`not tried   ${what}: ${result}`);
+      continue;
+    }
     const fits = assumed.includes(result);
     if (!fits) differ += 1;
     console.log(`${fits ? 'as assumed' : 'DIFFERS   '}  ${what}: ${result}`);
@@ -335,8 +339,13 @@ async function deleteTestStack(client: CloudFormationClient, s3: S3Client, bucke
 }
 
 async function main(): Promise<number> {
-  const { account, region } = parseArgs({
-    options: { account: { type: 'string' }, region: { type: 'string' } },
+  const { account, region, ...given } = parseArgs({
+    options: {
+      account: { type: 'string' },
+      region: { type: 'string' },
+      network: { type: 'string' },
+      database: { type: 'string' },
+    },
   }).values;
   if (account === undefined || region === undefined) {
     console.error(USAGE);
@@ -350,7 +359,10 @@ async function main(): Promise<number> {
   const stop = new AbortController();
   process.once('SIGINT', () => stop.abort(new Error('stopped by Ctrl-C')));
   const endpoint = process.env['AWS_ENDPOINT_URL'];
-  const differ = await testAllClaims({ account, region, ...(endpoint === undefined ? {} : { endpoint }) }, stop.signal);
+  const differ = await testAllClaims(
+    { account, region, ...given, ...(endpoint === undefined ? {} : { endpoint }) },
+    stop.signal,
+  );
   console.log(differ === 0 ? 'Nothing differs.' : `${differ} of ${CLAIMS.length} differ.`);
   return differ === 0 ? 0 : 1;
 }

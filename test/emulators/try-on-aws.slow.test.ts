@@ -1,9 +1,12 @@
 import { type ChildProcess, execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { CloudFormationClient, ListStacksCommand } from '@aws-sdk/client-cloudformation';
+import { CreateDBSnapshotCommand, DescribeDBSnapshotsCommand, RDSClient } from '@aws-sdk/client-rds';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { createDatabase } from '../../scripts/emulator/rds.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
+import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { BIN, describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 
@@ -37,10 +40,17 @@ describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a s
   };
 
   test('reports whether each claim is true, and leaves nothing behind', async () => {
-    const { stdout, stderr } = await run(HERE);
+    const rds = new RDSClient(ministack.connection);
+    await createDatabase(rds, 'one');
+    const DBSnapshotIdentifier = `${getSnapshotPrefix('acme')}one`;
+    await rds.send(new CreateDBSnapshotCommand({ DBInstanceIdentifier: 'one', DBSnapshotIdentifier }));
+    const { stdout, stderr } = await run([...HERE, '--network', 'acme', '--database', 'one']);
+    expect((await rds.send(new DescribeDBSnapshotsCommand({}))).DBSnapshots).toHaveLength(1);
+    expect(stdout).toContain('as assumed  a new snapshot is visible');
+    expect(stdout.match(/^not tried /gm)).toHaveLength(3);
     expect(stderr).toBe('');
     expect(stdout).toContain('as assumed  a delivery copies a file into a bucket');
-    expect(stdout.match(/^(as assumed|DIFFERS) /gm)).toHaveLength(11);
+    expect(stdout.match(/^(as assumed|DIFFERS) /gm)).toHaveLength(13);
     expect(stdout).toContain('Removed all of it');
     expect(await left()).toEqual([]);
   });

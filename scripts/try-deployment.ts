@@ -1,0 +1,124 @@
+import { randomUUID } from 'node:crypto';
+import { GetFunctionConfigurationCommand, LambdaClient, paginateListFunctions } from '@aws-sdk/client-lambda';
+import {
+  CreateDBSnapshotCommand,
+  type DBSnapshot,
+  DeleteDBSnapshotCommand,
+  DescribeDBSnapshotsCommand,
+  DescribeEventsCommand,
+  paginateDescribeDBSnapshots,
+  type RDSClient,
+  waitUntilDBSnapshotAvailable,
+} from '@aws-sdk/client-rds';
+import { getSnapshotPrefix, getStackName } from '../src/core/deployed-names.ts';
+import { getCopyRequestTime } from '../src/core/snapshots/copies.ts';
+import { MAX_SNAPSHOT_SECONDS } from '../src/core/snapshots/rds.ts';
+
+export interface DeploymentDeps {
+  readonly account: string;
+  readonly region: string;
+  readonly rds: RDSClient;
+  /** A deployed network, whose resources are only read. */
+  readonly network?: string | undefined;
+  /** An RDS instance, of which one snapshot is taken and deleted. */
+  readonly database?: string | undefined;
+}
+
+/** The start of an outcome if the account has nothing that shows whether a claim holds. */
+export const NOT_TRIED = 'needs ';
+const DONE = 'done';
+const NEEDS_COPIES = `${NOT_TRIED}--network, in the second account, after a copy`;
+
+async function listSnapshots({ rds, network }: DeploymentDeps, kind: 'own' | 'copies'): Promise<DBSnapshot[]> {
+  if (network === undefined) return [];
+  const prefix = kind === 'own' ? getSnapshotPrefix(network) : `second-${network}-`;
+  const pages = await Array.fromAsync(paginateDescribeDBSnapshots({ client: rds }, { SnapshotType: 'manual' }));
+  const all = pages.flatMap(({ DBSnapshots = [] }) => DBSnapshots);
+  return all.filter(({ DBSnapshotIdentifier }) => DBSnapshotIdentifier?.startsWith(prefix));
+}
+
+const readTags = ({ TagList = [] }: DBSnapshot) =>
+  Object.fromEntries(TagList.map(({ Key = '', Value = '' }) => [Key, Value]));
+
+const describeStatuses = (snapshots: readonly DBSnapshot[]): string =>
+  snapshots.some(({ Status }) => Status === 'available') ? DONE : snapshots.map(({ Status }) => Status).join(', ');
+
+/** From the request to the copy's last event, or until now if it is not complete. RDS keeps events for 14 days. */
+async function measureCopySeconds(rds: RDSClient, copy: DBSnapshot): Promise<number | undefined> {
+  const request = { SourceType: 'db-snapshot', SourceIdentifier: copy.DBSnapshotIdentifier, Duration: 20_160 } as const;
+  const { Events = [] } = await rds.send(new DescribeEventsCommand(request));
+  const end = copy.Status === 'available' ? Events.at(-1)?.Date : new Date();
+  const start = getCopyRequestTime({ tags: readTags(copy) });
+  return end && start && (end.getTime() - start.getTime()) / 1000;
+}
+
+/** The claims of `try-on-aws.ts` that need a database, a private network or two accounts. */
+export const DEPLOYMENT_CLAIMS = [
+  {
+    what: 'a role that may not use a database’s key can take its snapshot',
+    page: 'RDS User Guide, AWS KMS key management',
+    assumed: [DONE],
+    observe: async (deps: DeploymentDeps) => {
+      const encrypted = (await listSnapshots(deps, 'own')).filter(({ Encrypted }) => Encrypted);
+      return describeStatuses(encrypted) || `${NOT_TRIED}--network, after a backup of an encrypted instance`;
+    },
+  },
+  {
+    what: 'the statement of docs/second-vault.md lets the second account copy a snapshot',
+    page: 'RDS User Guide, Sharing encrypted snapshots',
+    assumed: [DONE],
+    observe: async (deps: DeploymentDeps) => {
+      const isForeign = (copy: DBSnapshot) => readTags(copy)['ledgerhold:copy-of']?.split(':')[4] !== deps.account;
+      return describeStatuses((await listSnapshots(deps, 'copies')).filter(isForeign)) || NEEDS_COPIES;
+    },
+  },
+  {
+    what: 'a copy of a snapshot takes less than four hours',
+    page: 'RDS User Guide, Copying a DB snapshot',
+    assumed: [DONE],
+    observe: async (deps: DeploymentDeps) => {
+      const seconds: number[] = [];
+      for (const copy of await listSnapshots(deps, 'copies'))
+        seconds.push(...[(await measureCopySeconds(deps.rds, copy)) ?? []].flat());
+      if (seconds.length === 0) return NEEDS_COPIES;
+      const longest = Math.max(...seconds);
+      return longest <= MAX_SNAPSHOT_SECONDS ? DONE : `${Math.round(longest / 60)} minutes`;
+    },
+  },
+  {
+    what: 'Lambda joins a private network with rights to the network interfaces of one account and Region',
+    page: 'Lambda Developer Guide, Giving Lambda functions access to resources in an Amazon VPC',
+    assumed: ['Active', 'Inactive Idle'],
+    observe: async ({ region, network }: DeploymentDeps) => {
+      const client = new LambdaClient({ region });
+      const pages = network === undefined ? [] : await Array.fromAsync(paginateListFunctions({ client }, {}));
+      // CloudFormation cuts the stack's name in that of a function.
+      const prefix = getStackName(network ?? '', { group: 1 }).slice(0, 20);
+      const found = pages
+        .flatMap(({ Functions = [] }) => Functions)
+        .find(({ FunctionName, VpcConfig }) => FunctionName?.startsWith(prefix) && VpcConfig?.SubnetIds?.length);
+      if (found === undefined) return `${NOT_TRIED}--network, with a node that has \`vpc\``;
+      const { FunctionName } = found;
+      const { State, StateReasonCode = '' } = await client.send(new GetFunctionConfigurationCommand({ FunctionName }));
+      return `${State} ${StateReasonCode}`.trim();
+    },
+  },
+  {
+    what: 'a new snapshot is visible to the first poll',
+    page: 'RDS API reference, CreateDBSnapshot',
+    assumed: [DONE],
+    observe: async ({ rds, database }: DeploymentDeps) => {
+      if (database === undefined) return `${NOT_TRIED}--database`;
+      const named = { DBSnapshotIdentifier: `try-on-aws-${randomUUID()}` };
+      await rds.send(new CreateDBSnapshotCommand({ ...named, DBInstanceIdentifier: database }));
+      const seen = await rds.send(new DescribeDBSnapshotsCommand(named)).then(
+        () => DONE,
+        (error: Error) => error.name,
+      );
+      console.log(`Waiting for the snapshot ${named.DBSnapshotIdentifier}. If you stop this, delete it yourself.`);
+      await waitUntilDBSnapshotAvailable({ client: rds, maxWaitTime: MAX_SNAPSHOT_SECONDS }, named);
+      await rds.send(new DeleteDBSnapshotCommand(named));
+      return seen;
+    },
+  },
+];
