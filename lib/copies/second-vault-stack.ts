@@ -108,8 +108,17 @@ export class SecondVaultStack extends NetworkStack {
     const part = ['Second', ...[getRegionIfUsedInNames(config) ?? []].flat()];
     // A token of the first account's stack has no value in this one.
     const emails = notify?.emails?.filter((email) => !Token.isUnresolved(email)) ?? [];
-    const topics = new AlarmTopics(this, 'Topics', network, { emails }, {}, `${part.join('_')}Alarms`);
+    const pager = notify?.pager;
+    const topics = new AlarmTopics(
+      this,
+      'Topics',
+      network,
+      { emails, ...(pager && !Token.isUnresolved(pager) && { pager }) },
+      {},
+      `${part.join('_')}Alarms`,
+    );
     new CfnOutput(this, 'AlarmTopic', { value: topics.all.topicArn });
+    new CfnOutput(this, 'PagerTopic', { value: topics.pages.topicArn });
     const nodes = config.nodes
       .filter((node) => node.enabled || isChainNode(node))
       .map((node) => ({

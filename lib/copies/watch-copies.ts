@@ -40,7 +40,8 @@ export class WatchCopies extends StepLambda<typeof watchCopies> {
       evaluationPeriods: 2,
       treatMissingData: TreatMissingData.BREACHING,
     });
-    alarm.addAlarmAction(topics.tell);
-    alarm.addOkAction(topics.tell);
+    // It pages, because it is the only alarm that outlives the first account.
+    alarm.addAlarmAction(topics.tell, topics.wake);
+    alarm.addOkAction(topics.tell, topics.wake);
   }
 }

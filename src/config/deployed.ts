@@ -4,6 +4,7 @@ import type { Deployed } from '../core/cost/cost.ts';
 import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
 import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
 import { getDrilledNodes } from './aws/drilled-nodes.ts';
+import { isSecondVaultCopiedOnAws } from './from-aws.ts';
 import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -25,7 +26,7 @@ interface MonitoredStack {
 }
 
 /**
- * Counts the resources that AWS bills monthly in the primary account's stacks. A test compares these counts with the
+ * Counts the resources that AWS bills monthly in the stacks of both accounts. A test compares these counts with the
  * constructs in `lib`.
  */
 export function countDeployedResources(config: Config): Deployed {
@@ -34,6 +35,7 @@ export function countDeployedResources(config: Config): Deployed {
   const chains = config.nodes.filter(isChainNode).length;
   const members = (config.members ?? []).some((member) => 'account' in member);
   const drilled = getDrilledNodes(config).length;
+  const hasSecond = isSecondVaultCopiedOnAws(config);
   const stacks: readonly MonitoredStack[] = [
     ...groups.map((group, index) => ({
       nodes: summarizeEnabledNodes(group),
@@ -42,12 +44,14 @@ export function countDeployedResources(config: Config): Deployed {
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : []),
+    ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
   ];
   const alarms = stacks.flatMap((stack) => awsAlarms.map((name) => ({ count: countAlarms(name, stack) })));
   const secrets = sources.filter(isStoredAsSecret).length;
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
-    alarms: sumCounts(alarms),
+    // The second account has an alarm for copies that stop, and keys for its bucket and its alarms.
+    alarms: sumCounts(alarms) + (hasSecond ? 1 : 0),
     metrics:
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +
@@ -55,7 +59,7 @@ export function countDeployedResources(config: Config): Deployed {
       stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sumCounts(nodes.map(({ components: count }) => ({ count }))),
     // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
-    keys: secrets > 0 ? 5 : 4,
+    keys: (secrets > 0 ? 5 : 4) + (hasSecond ? 2 : 0),
     secrets,
   };
 }
@@ -82,15 +86,14 @@ const CHAIN: MonitoredStack = {
 function getOncePerStackAlarms(
   isFirstStack: boolean,
   sources: readonly CaptureSource[],
-  { aws, secondVault }: Config,
+  config: Config,
 ): MonitoredStack['has'] {
   const has = new Set<AwsRule['each'] | AwsAlarm>(PER_WORKFLOW);
   if (!isFirstStack) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
     has.add(each);
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
-  if (aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined)
-    has.add('second vault');
+  if (isSecondVaultCopiedOnAws(config)) has.add('second vault');
   return has;
 }
 

@@ -1,8 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../lib/backup-stacks.ts';
-import { createMemberApiStack } from '../../lib/members/api-stack.ts';
+import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { countDeployedResources } from '../../src/config/deployed.ts';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
@@ -38,14 +37,13 @@ test.each([
     [canton('p-1', vpc('0a1b2c3d')), canton('p-2', vpc('0b1b2c3d')), chain('c-1'), chain('c-2')],
     `${MEMBERS}\n${SECOND}`,
   ],
+  ['a second vault with its own retention', [canton('p-1')], SECOND.replace(/ }$/, ', retention: { keepLast: 6 } }')],
   ['more alarms that page than fit into one rule', many(16), ''],
 ])('plan counts what the template has: %s', (_, nodes, more) => {
   const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
   const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const stacks = createBackupStacks(app, config);
-  const api = createMemberApiStack(app, config, stacks[0].backup.storage);
-  const templates = [...stacks, ...(api ? [api] : [])].map((stack) => Template.fromStack(stack));
+  const templates = createAllStacks(app, config, {}).map((stack) => Template.fromStack(stack));
   const ofType = (type: string) => templates.flatMap((template) => Object.values(template.findResources(type)));
   const { metrics, ...counted } = countDeployedResources(config);
   expect(counted).toEqual({

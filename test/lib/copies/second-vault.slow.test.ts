@@ -103,7 +103,7 @@ describe('the stack of the second vault', () => {
     theirs.hasResourceProperties('AWS::CloudWatch::Alarm', {
       AlarmName: 'ledgerhold-acme_Second_SECOND_VAULT_BEHIND',
       TreatMissingData: 'breaching',
-      AlarmActions: [{ Ref: Match.stringLikeRegexp('TopicsAll') }],
+      AlarmActions: [{ Ref: Match.stringLikeRegexp('TopicsAll') }, { Ref: Match.stringLikeRegexp('TopicsPages') }],
     });
     expect(listActions(listStatements(theirs, 'AWS::IAM::Policy', /./)).filter((each) => /Delete/.test(each))).toEqual(
       [],
