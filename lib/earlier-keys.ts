@@ -6,10 +6,15 @@ import { Sha256 } from '../src/core/names.ts';
 import type { Remark } from './remarks.ts';
 
 /** Reduces the keys in `signing.earlier` to fingerprints, which are small enough for a Lambda's environment. */
-export function loadEarlierKeyFingerprints({ signing }: Pick<Config, 'signing'>) {
+export function loadEarlierKeyFingerprints({
+  signing,
+  vault,
+}: Pick<Config, 'signing'> & Partial<Pick<Config, 'vault'>>) {
   const fingerprints: Sha256[] = [];
   const remarks: Remark[] = [];
-  for (const fingerprintOrPemOrPath of signing.earlier ?? []) {
+  // With `asOf` they may be stolen, and are trusted only in the old vault.
+  const keys = signing.earlier !== undefined && vault?.s3?.asOf === undefined ? signing.earlier : [];
+  for (const fingerprintOrPemOrPath of keys) {
     try {
       fingerprints.push(resolveFingerprint(fingerprintOrPemOrPath));
     } catch (error) {

@@ -9,6 +9,12 @@ import { generateKeys } from '../support/sets/toy-sets.ts';
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
+test('a deployment trusts no earlier key of a config that is read as of a theft', () => {
+  const vault = { s3: { bucket: 'acme-second', asOf: '2026-11-21T08:00:00Z' } };
+  const signing = { kms: 'new', earlier: ['a'.repeat(64)] };
+  expect(loadEarlierKeyFingerprints({ signing, vault }).fingerprints).toEqual([]);
+});
+
 test('an earlier key is a file beside the config, PEM, or a fingerprint', async () => {
   const one = generateKeys();
   const two = generateKeys();

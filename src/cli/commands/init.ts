@@ -1,5 +1,9 @@
 import { type Command, Option } from 'commander';
-import { toAdoptedResourcesJson, writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
+import {
+  takeOverSecondVault,
+  toAdoptedResourcesJson,
+  writeRetainedResourcesIntoConfig,
+} from '../../features/setup/adopt-retained.ts';
 import {
   PROTOCOLS_WITH_EXAMPLE,
   toNewConfigJson,
@@ -12,6 +16,7 @@ import {
   RecoveredConfigJson,
   RecoveryPageJson,
   StackOutputsJson,
+  TakeOverJson,
 } from '../../features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '../../features/setup/recover-config.ts';
 import { writeRecoveryPage } from '../../features/setup/write-page.ts';
@@ -24,6 +29,7 @@ import {
   formatImportedOutputs,
   formatNewConfig,
   formatRecoveredConfig,
+  formatTakeOver,
 } from '../render/setup.ts';
 import { createAwsConfig } from './init-aws.ts';
 
@@ -33,6 +39,7 @@ interface Flags extends Partial<Omit<RecoverRequest, 'configFile'>> {
   readonly aws?: boolean;
   readonly outputs?: string;
   readonly retained?: boolean;
+  readonly takeOver?: boolean;
 }
 
 const OTHER_MODES = ['aws', 'outputs', 'retained'];
@@ -64,18 +71,24 @@ export function define(command: Command, act: HandlerFactory): void {
         'vault',
       ]),
     )
+    .addOption(
+      new Option(
+        '--take-over',
+        'after a lost Region or account: delete the second vault’s stack, and adopt its bucket',
+      ).conflicts([...OTHER_MODES, 'vault', 'page']),
+    )
     .action(act(createOrUpdateConfigFile));
 }
 
 async function createOrUpdateConfigFile(
   cli: CliContext,
-  { protocol, aws, outputs, retained, page, vault, publicKey, identity, node }: Flags,
+  { protocol, aws, outputs, retained, takeOver, page, vault, publicKey, identity, node }: Flags,
 ): Promise<CommandResult> {
   const configFile = cli.flags.config;
   if (vault !== undefined) {
     const ctx = createBaseContext(cli);
     const data = await recoverConfig(ctx, { configFile, vault, publicKey, identity, node });
-    const text = formatRecoveredConfig(data, ctx.formatCommand, identity);
+    const text = formatRecoveredConfig(data, ctx.formatCommand, identity, publicKey);
     return { exit: 0, code: 'WRITTEN', data, schema: RecoveredConfigJson, text };
   }
   refuseOptions({ publicKey, identity, node }, 'needs --vault', 'Add --vault URL to fetch the config of your backups.');
@@ -88,6 +101,10 @@ async function createOrUpdateConfigFile(
       schema: RecoveryPageJson,
       text: [`Wrote ${data.page}. Keep a copy offline.`],
     };
+  }
+  if (takeOver === true) {
+    const data = await takeOverSecondVault(await loadContext(cli));
+    return { exit: 0, code: 'WRITTEN', data, schema: TakeOverJson, text: formatTakeOver(data) };
   }
   if (aws === true) return createAwsConfig(cli, protocol);
   if (retained === true) {

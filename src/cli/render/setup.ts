@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { formatCount } from '../../core/format-count.ts';
-import type { AdoptedResources } from '../../features/setup/adopt-retained.ts';
+import type { AdoptedResources, takeOverSecondVault } from '../../features/setup/adopt-retained.ts';
 import type { NewConfig } from '../../features/setup/create-config.ts';
 import type { ImportedOutputs } from '../../features/setup/import-outputs.ts';
 import { FIRST_WITH_ICU, type PostgresInstall } from '../../features/setup/install-postgres.ts';
@@ -34,11 +34,15 @@ const formatPlaceholderAdvice = (lines: readonly number[], file: string): string
   `Replace the placeholders in ${lines.length === 1 ? 'line' : 'lines'} ${lines.join(', ')} of ${file}.`;
 
 export function formatRecoveredConfig(
-  { file, vault, isSecondVault, storedAt, nodes, keys, omitted, missing, placeholderLines, page }: RecoveredConfig,
+  recovered: RecoveredConfig,
   formatCommand: BaseContext['formatCommand'],
   identity: string | undefined,
+  trusted: readonly string[] = [],
 ): string[] {
+  const { file, vault, isSecondVault, storedAt, nodes, keys, omitted, missing, placeholderLines, page } = recovered;
+  const { asOf, moved } = recovered;
   const [signingKey, publicKey] = keys;
+  const takeOver = `  ${formatCommand(['init', '--take-over'])}`;
   const plan = ['restore', 'plan', ...(nodes.length > 1 ? ['--node', 'NAME'] : [])];
   return [
     storedAt === null
@@ -47,6 +51,7 @@ export function formatRecoveredConfig(
     ...(isSecondVault
       ? ['That was your second vault. It is the only one of this config, so add another `secondVault`.']
       : []),
+    ...(asOf === undefined ? [] : [`It reads only what was stored before ${asOf}, and does not name the stolen key.`]),
     ...(omitted.length === 0 ? [] : [`Not stored, because they may be secrets: ${omitted.join(', ')}.`]),
     ...(signingKey?.isNew === true
       ? [
@@ -56,10 +61,25 @@ export function formatRecoveredConfig(
     '',
     ...(placeholderLines.length === 0 ? [] : [formatPlaceholderAdvice(placeholderLines, basename(file))]),
     ...(missing.length === 0 ? [] : [`The config needs these, and this machine lacks them: ${missing.join(', ')}.`]),
+    ...(moved?.outdated.length
+      ? [`Replace these with resources in ${moved.account}, ${moved.region}: ${moved.outdated.join(', ')}.`]
+      : []),
+    ...(moved && asOf ? ['First shut the thief out:', takeOver] : []),
     `Check the addresses of ${nodes.join(', ')} in the config. Then plan the restore:`,
-    `  ${formatCommand(plan, { ...(identity && { identity }) })}`,
+    `  ${formatCommand(plan, { ...(identity && { identity }), ...(asOf && { publicKey: trusted }) })}`,
+    ...(moved ? ['When the nodes run, and the config names their databases, back them up in this account:'] : []),
+    ...(moved ? [...(asOf ? [] : [takeOver]), DEPLOY] : []),
   ];
 }
+
+const DEPLOY = '  npx cdk deploy --all --outputs-file outputs.json';
+
+export const formatTakeOver = ({ deletedStack, isAdopted }: Awaited<ReturnType<typeof takeOverSecondVault>>) => [
+  `${deletedStack === null ? 'The second vault has no stack' : `Deleted the stack ${deletedStack}`}. Its bucket, key and copies stay.`,
+  ...(isAdopted
+    ? ['The config adopts the bucket. No policy keeps its files from being overwritten until you deploy:', DEPLOY]
+    : ['Restore the nodes. Then back them up into a new vault:', DEPLOY, '  ledgerhold init --outputs outputs.json']),
+];
 
 export const formatImportedOutputs = ({ isChanged }: ImportedOutputs, configFile: string): string[] => [
   `${isChanged ? 'Written' : 'Already there'} in ${configFile}: vault, signing and encryption of the deployed stack.`,

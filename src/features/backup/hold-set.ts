@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { VaultReadOnly } from '../../vault/as-of.ts';
 import { placeRetentionHold } from '../../vault/sets/holds.ts';
 import type { BaseContext } from '../shared/context.ts';
 
@@ -31,7 +32,7 @@ export async function withSetProtectedFromRetention<T>(
       );
       return true;
     } catch (error) {
-      if (!(error instanceof VaultUnavailable)) throw error;
+      if (!(error instanceof VaultUnavailable || error instanceof VaultReadOnly)) throw error;
       report({ type: 'warning', message: `${node}/${seq} is not protected from retention: ${error.message}` });
       return false;
     }

@@ -15,7 +15,7 @@ import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { assertNotReadOnly } from '../shared/vaults.ts';
 import { setAwsRetainedInYaml } from './deployed-config.ts';
-import type { AdoptedResourcesJson, RetainedJson } from './json.ts';
+import type { AdoptedResourcesJson, RetainedJson, TakeOverJson } from './json.ts';
 
 /** The config does not say which vault and keys the earlier deployment had. */
 const NothingRetained = defineError('NothingRetained', 'usage');
@@ -36,8 +36,40 @@ export interface AdoptedResources {
 
 type FirstAccountResources = RetainedSecrets & Partial<Pick<RetainedResources, 'bucket'>>;
 
+/**
+ * After the loss of the first Region or account: deletes the second vault's stack, and adopts its bucket as the vault.
+ * A bucket that is read with `asOf` is not adopted, because a thief may have written to it. May be repeated.
+ */
+export async function takeOverSecondVault(ctx: Context): Promise<Json<typeof TakeOverJson>> {
+  const { network, aws, vault, secondVault } = ctx.config;
+  const { s3 } = vault;
+  if (aws === undefined || s3 === undefined || secondVault?.s3?.bucket === s3.bucket || s3.account !== aws.account) {
+    throw new NothingRetained(
+      `${ctx.configFile} is not a config for the account of the second vault`,
+      'Write one with `ledgerhold init --vault` and the second vault’s address: docs/region-lost.md.',
+    );
+  }
+  const isAdopted = s3.asOf === undefined;
+  if (isAdopted) assertPrefixIsNetworkName(s3, network);
+  await assertVaultBelongsToNetwork(await ctx.openVault(), network);
+  const { tryFetchCallerAccount } = await import('../../aws/retained.ts');
+  if ((await tryFetchCallerAccount(aws.region)) !== aws.account)
+    throw new NothingRetained(`these credentials are not of the account ${aws.account}`, 'Check AWS_PROFILE.');
+  ctx.report({
+    type: 'progress',
+    message: `deleting the stack of ${s3.bucket}; the bucket, its key and all copies stay`,
+  });
+  const { deleteSecondVaultStack } = await import('../../aws/second-stack.ts');
+  const deletedStack = (await deleteSecondVaultStack(aws.region, s3.bucket, ctx.signal)) ?? null;
+  if (isAdopted) await writeRetainedResourcesIntoConfig(ctx, { isTakingOver: true });
+  return { deletedStack, isAdopted };
+}
+
 /** Writes the secrets and vaults that outlived their stacks into the config, so that `cdk deploy` reuses them. */
-export async function writeRetainedResourcesIntoConfig(ctx: Context): Promise<AdoptedResources> {
+export async function writeRetainedResourcesIntoConfig(
+  ctx: Context,
+  { isTakingOver = false } = {},
+): Promise<AdoptedResources> {
   const { config, configText } = ctx;
   assertNotReadOnly(config.vault);
   const { aws } = config;
@@ -45,7 +77,7 @@ export async function writeRetainedResourcesIntoConfig(ctx: Context): Promise<Ad
     throw new NothingRetained(`${ctx.configFile} has no \`aws\``, 'Write it as it was for the earlier deployment.');
   }
   const { mayBeFirstAccount, second } = await discoverSecondVault(config);
-  const first = mayBeFirstAccount ? await discoverRetainedInFirstAccount(ctx, aws.region) : undefined;
+  const first = mayBeFirstAccount ? await discoverRetainedInFirstAccount(ctx, aws.region, isTakingOver) : undefined;
   const { retained: before } = aws;
   // A retained vault comes with all of its keys, so earlier entries are dropped.
   const keys = first?.bucket === undefined ? { ...before?.keys, ...first?.keys } : first.keys;
@@ -58,18 +90,26 @@ export async function writeRetainedResourcesIntoConfig(ctx: Context): Promise<Ad
 }
 
 /** Finds retained resources in the first account. While the first stack exists, it owns the vault and the keys. */
-async function discoverRetainedInFirstAccount(ctx: Context, region: string): Promise<FirstAccountResources> {
+async function discoverRetainedInFirstAccount(
+  ctx: Context,
+  region: string,
+  isTakingOver: boolean,
+): Promise<FirstAccountResources> {
   const { network } = ctx.config;
   const { findRetainedSecrets, isVaultStackDeployed, createKmsSecretsSfnClients } = await import(
     '../../aws/retained.ts'
   );
   const clients = createKmsSecretsSfnClients(region);
   const hasStack = await isVaultStackDeployed(clients, network);
-  return hasStack ? findRetainedSecrets(clients, network) : discoverRetainedVaultAndKeys(ctx, clients);
+  return hasStack ? findRetainedSecrets(clients, network) : discoverRetainedVaultAndKeys(ctx, clients, isTakingOver);
 }
 
 /** Finds the vault, keys and secrets of a network whose stacks were deleted. */
-async function discoverRetainedVaultAndKeys(ctx: Context, clients: KmsSecretsSfnClients): Promise<RetainedResources> {
+async function discoverRetainedVaultAndKeys(
+  ctx: Context,
+  clients: KmsSecretsSfnClients,
+  isTakingOver: boolean,
+): Promise<RetainedResources> {
   const { network, aws, vault, secondVault, signing, encryption } = ctx.config;
   if (vault.s3 === undefined || signing.kms === undefined || encryption === 'none') {
     throw new NothingRetained(
@@ -90,7 +130,7 @@ async function discoverRetainedVaultAndKeys(ctx: Context, clients: KmsSecretsSfn
   const address = { region: aws?.region, account: aws?.account, ...vault.s3 };
   // A config with recipients names no key for backups, so the stack creates one. Earlier files name their own.
   const backups = encryption.kms;
-  const areKeysLost = [signing.kms, backups ?? signing.kms].every((key) => isKeyInOtherRegion(key, aws?.region));
+  const areKeysLost = isTakingOver || [signing.kms, backups ?? signing.kms].every((key) => isKeyElsewhere(key, aws));
   const resources = await discoverRetainedResources(clients, address, {
     network,
     ...(!areKeysLost && { signing: signing.kms, backups }),
@@ -99,7 +139,7 @@ async function discoverRetainedVaultAndKeys(ctx: Context, clients: KmsSecretsSfn
     return resources;
   throw new NothingRetained(
     `the bucket ${resources.bucket} still belongs to the stack ${getSecondVaultStackName(network)}, and two stacks cannot have it`,
-    'Delete that stack first: bucket, key and copies stay. docs/region-lost.md has the commands.',
+    '`ledgerhold init --take-over` deletes that stack: bucket, key and copies stay. See docs/region-lost.md.',
   );
 }
 
@@ -114,10 +154,10 @@ function assertPrefixIsNetworkName({ bucket, prefix = '' }: NonNullable<Config['
   );
 }
 
-/** Stacks cannot use a key of another Region. After the loss of the first Region, they create new keys. */
-function isKeyInOtherRegion(key: string, region: string | undefined): boolean {
-  const [, , , keyRegion] = key.split(':');
-  return keyRegion !== undefined && keyRegion !== region;
+/** Stacks cannot use a key of another Region or account. After the loss of the first one, they create new keys. */
+function isKeyElsewhere(key: string, aws: Config['aws']): boolean {
+  const [, , , region, account] = key.split(':');
+  return region !== undefined && (region !== aws?.region || account !== aws.account);
 }
 
 /** Finds the second vault, if the credentials belong to its account. They may belong to the first account, too. */

@@ -61,7 +61,8 @@ async function readAwsExample(protocol: string): Promise<string> {
   }
 }
 
-async function writeCdkApp(configFile: string): Promise<string[]> {
+/** Resolves to the files that were written: none if the folder has a CDK app. */
+export async function writeCdkApp(configFile: string): Promise<string[]> {
   const settingsFile = join(dirname(configFile), 'cdk.json');
   const appFile = join(dirname(configFile), APP_FILE);
   const settings = {

@@ -60,7 +60,9 @@ export function setDeployedValuesInYaml(
   { vault, signing, encryption }: DeployedConfigValues,
 ): string {
   const hasEncryption = parseDocument(configYaml).has('encryption');
-  const earlier = parseDocument(configYaml).getIn(['signing', 'earlier']);
+  // Keys that are trusted only until `asOf` must not be trusted in the new vault.
+  const isStolen = parseDocument(configYaml).hasIn(['vault', 's3', 'asOf']);
+  const earlier = isStolen ? undefined : parseDocument(configYaml).getIn(['signing', 'earlier']);
   const signed = earlier === undefined ? signing : signing.replace(/ }$/, `, earlier: ${JSON.stringify(earlier)} }`);
   const parts = { vault, signing: signed, ...(!hasEncryption && { encryption }) };
   return Object.entries(parts).reduce((before, [key, value]) => setAndVerifyYamlKey(before, key, value), configYaml);

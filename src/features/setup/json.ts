@@ -36,6 +36,10 @@ export const RecoveredConfigJson = NewConfigJson.pick({
   omitted: Lines,
   /** The variables (`$NAME`) and files that the config names, and that this machine lacks. */
   missing: Lines,
+  /** Present if the vault is read as of this time, because its signing key was stolen. */
+  asOf: z.string().optional(),
+  /** Present if the config is now for the second vault's account and Region. `outdated`: paths of values to replace. */
+  moved: z.object({ account: z.string(), region: z.string(), outdated: Lines }).optional(),
 });
 
 /** Each part is YAML in one line. */
@@ -61,6 +65,13 @@ export const RetainedJson = z.object({
 });
 
 export const AdoptedResourcesJson = z.object({ file: z.string(), retained: RetainedJson });
+
+export const TakeOverJson = z.object({
+  /** Null if it was deleted before. */
+  deletedStack: z.string().nullable(),
+  /** False with `asOf`: the deployment then creates a new vault. */
+  isAdopted: z.boolean(),
+});
 
 export const PostgresInstallJson = z.object({
   installed: z.array(

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { parse } from 'yaml';
+import { listRegionalValues, moveToSecondAccount } from '../../config/aws/second-account.ts';
 import { findPlaceholders } from '../../config/placeholders.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences } from '../../config/secrets.ts';
@@ -12,7 +13,7 @@ import { readStoredConfigs, type StoredConfig } from '../../vault/configs.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { listKeyFingerprints, loadPinnedAndEndorsedKeys, toFingerprint } from '../../vault/trust.ts';
+import { isFingerprint, listKeyFingerprints, loadPinnedAndEndorsedKeys, toFingerprint } from '../../vault/trust.ts';
 import { listNestedVaultPrefixes } from '../../vault/uncited.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -20,6 +21,7 @@ import { resolveUserPath } from '../shared/paths.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { formatVaultLocation, openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { writeCdkApp } from './create-aws-config.ts';
 import {
   assertConfigAbsent,
   PROTOCOLS_WITH_EXAMPLE,
@@ -48,7 +50,7 @@ export interface RecoverRequest {
 
 export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
 
-type Draft = Pick<Config, 'network' | 'vault' | 'secondVault' | 'encryption' | 'signing'> & {
+type Draft = Pick<Config, 'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing'> & {
   readonly nodes: readonly { readonly name: string }[];
 };
 
@@ -77,24 +79,36 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     const message = `${identity} is not the key of any recipient of the config (${expected.join(', ')}), so it may open no backup`;
     ctx.report({ type: 'warning', message });
   }
-  await writeGitignore(file);
-  const hasSigner = draft.signing.keyFile === undefined || existsSync(path(draft.signing.keyFile));
-  const keys = hasSigner ? [] : await createSigningKeys(dirname(file));
-  const signing = hasSigner ? draft.signing : { keyFile: './signing-key.pem' };
   const storedLocation = await findStoredLocation([draft.vault, secondVault], vault, path);
   const isSecondVault = secondVault !== undefined && storedLocation === secondVault;
   const settings = getBucketSettings(location);
+  const moved = isSecondVault ? moveToSecondAccount({ ...draft, secondVault }) : undefined;
+  const asOf = location.s3?.asOf;
+  if (asOf !== undefined && moved === undefined && existsSync(path('signing-key.pem')))
+    throw new UsageError(`${path('signing-key.pem')} may be the stolen key`, 'Run this in an empty folder.');
+  await writeGitignore(file);
+  const { keyFile, earlier: older = [] } = draft.signing;
+  const hasSigner = moved !== undefined || (asOf === undefined && (keyFile === undefined || existsSync(path(keyFile))));
+  const keys = hasSigner ? [] : await createSigningKeys(dirname(file));
+  const { earlier: _, ...signing } = {
+    earlier: undefined,
+    ...(moved?.signing ?? (hasSigner ? draft.signing : { keyFile: './signing-key.pem' })),
+  };
+  const earlier = [...new Set([...publicKeys.map(toFingerprint), ...older.filter(isFingerprint)])];
   const config = {
     ...draft,
+    ...moved,
     // The stored config says what an address cannot, such as the bucket's owner and its credentials.
     vault: settings
       ? withBucketSettings(location, { ...(storedLocation && getBucketSettings(storedLocation)), ...settings })
       : location,
-    ...(secondVault && !isSecondVault && { secondVault }),
-    signing: { ...signing, earlier: publicKeys.map(toFingerprint) },
+    // A stolen key must not get into a config, and the thief may have written to the other vault too.
+    ...(secondVault && !isSecondVault && asOf === undefined && { secondVault }),
+    signing: asOf === undefined ? { ...signing, earlier } : signing,
   } as Draft;
   const text = formatConfig(config);
   await writeNewConfig(file, text);
+  if (moved !== undefined) await writeCdkApp(file);
   return {
     file,
     vault: formatVaultLocation(location, path),
@@ -104,12 +118,16 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     keys,
     omitted: stored?.omitted ?? [],
     missing: listMissingInputs(config, ctx.childEnv, path),
+    ...(asOf !== undefined && { asOf }),
+    ...(moved && {
+      moved: { account: moved.aws.account, region: moved.aws.region, outdated: listRegionalValues(config) },
+    }),
     placeholderLines: [...new Set(findPlaceholders(file, text).map(({ line }) => line))],
     page: await writeRecoveryPage({
       configFile,
       path,
       config,
-      fingerprint: draft.signing.kms && config.signing.earlier?.[0],
+      fingerprint: config.signing.kms && earlier[0],
     }),
   };
 }

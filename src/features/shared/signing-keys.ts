@@ -18,7 +18,9 @@ export async function readConfigPublicKeys(ctx: LoadedConfig, signer?: Signer): 
   try {
     return [await (signer ?? (await openSigner(ctx))).publicKeyPem(), ...earlier];
   } catch (error) {
-    if (error instanceof KeyFileUnusable && earlier.length > 0) return earlier;
+    // After the loss of a Region, the config names the alias of a key that is not deployed yet.
+    const isPending = ctx.config.signing.kms?.includes(':alias/') && Object(error).reason === 'NotFoundException';
+    if ((error instanceof KeyFileUnusable || isPending) && earlier.length > 0) return earlier;
     throw error;
   }
 }

@@ -1,0 +1,42 @@
+import {
+  CloudFormationClient,
+  DeleteStackCommand,
+  paginateDescribeStacks,
+  UpdateTerminationProtectionCommand,
+  waitUntilStackDeleteComplete,
+} from '@aws-sdk/client-cloudformation';
+import { defineError } from '../core/errors.ts';
+import { createProxyAwareRequestHandler } from './request-handler.ts';
+
+export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'external');
+
+/**
+ * Deletes the stack that made this bucket as a second vault, and with it the first account's access. The bucket, its key
+ * and all copies stay. Resolves to the stack's name, or to undefined if there is none. Rejects with `SecondStackNotDeleted`.
+ */
+export async function deleteSecondVaultStack(region: string, bucket: string, signal: AbortSignal) {
+  const client = new CloudFormationClient({ region, requestHandler: createProxyAwareRequestHandler({}) });
+  try {
+    const pages = await Array.fromAsync(paginateDescribeStacks({ client }, {}));
+    const stack = pages
+      .flatMap(({ Stacks = [] }) => Stacks)
+      .filter(({ StackName = '', StackStatus }) => StackName.endsWith('-Second') && StackStatus !== 'DELETE_COMPLETE')
+      .find(({ Outputs = [] }) => Outputs.some(({ OutputValue }) => `${OutputValue}/`.startsWith(`s3://${bucket}/`)));
+    if (stack === undefined) return undefined;
+    const { StackName } = stack;
+    if (stack.StackStatus !== 'DELETE_IN_PROGRESS') {
+      await client.send(new UpdateTerminationProtectionCommand({ StackName, EnableTerminationProtection: false }));
+      await client.send(new DeleteStackCommand({ StackName }));
+    }
+    const waiting = { client, maxWaitTime: 1800, minDelay: 1, maxDelay: 10, abortSignal: signal };
+    await waitUntilStackDeleteComplete(waiting, { StackName });
+    return StackName;
+  } catch (cause) {
+    signal.throwIfAborted();
+    const message = `the stack of ${bucket} in ${region} is not deleted: ${(cause as Error).message.slice(0, 300)}`;
+    const remedy = 'Look at its events in CloudFormation, and run this again as an administrator of that account.';
+    throw new SecondStackNotDeleted(message, remedy, { cause });
+  } finally {
+    client.destroy();
+  }
+}

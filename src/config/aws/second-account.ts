@@ -1,0 +1,31 @@
+import { getKeyAlias } from '../../core/deployed-names.ts';
+import { getRegionPartition } from '../../core/partitions.ts';
+import type { Config } from '../schema.ts';
+import { findSecretReferences } from '../secrets.ts';
+
+/**
+ * The keys that change when a deployment goes on in the account and Region of its second vault. Undefined if that is
+ * not on AWS, or is where the deployment was. KMS keys are named by the aliases that the next deployment gives them.
+ */
+export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'secondVault' | 'encryption'>) {
+  const { network, aws, secondVault, encryption } = config;
+  const { account, region, endpoint } = secondVault?.s3 ?? {};
+  if (aws === undefined || account === undefined || region === undefined || endpoint !== undefined) return undefined;
+  if (account === aws.account && region === aws.region) return undefined;
+  const { retained: _, ...settings } = aws;
+  const toKey = (purpose: string) => ({
+    kms: `arn:${getRegionPartition(region)}:kms:${region}:${account}:${getKeyAlias(network, purpose)}`,
+  });
+  return {
+    // Roles belong to the account, so those of the lost Region still have their names.
+    aws: { ...settings, account, region, ...(account === aws.account && { regionInNames: true }) },
+    signing: toKey('Signing'),
+    encryption: encryption !== 'none' && encryption.recipients !== undefined ? encryption : toKey('Backups'),
+  };
+}
+
+/** The paths of the values that name a resource of one account and Region. */
+export const listRegionalValues = (config: { readonly nodes: readonly object[] }): string[] => [
+  ...[...findSecretReferences(config)].flatMap(({ path, secret }) => (secret.secretsManager ? [path] : [])),
+  ...config.nodes.flatMap((node, index) => ('vpc' in node ? [`nodes[${index}].vpc`] : [])),
+];
