@@ -130,7 +130,9 @@ async function discoverRetainedVaultAndKeys(
   const address = { region: aws?.region, account: aws?.account, ...vault.s3 };
   // A config with recipients names no key for backups, so the stack creates one. Earlier files name their own.
   const backups = encryption.kms;
-  const areKeysLost = isTakingOver || [signing.kms, backups ?? signing.kms].every((key) => isKeyElsewhere(key, aws));
+  // `init --vault` has named the keys that the deployment will create by their aliases.
+  const isLost = (key: string) => isKeyElsewhere(key, aws) || (isTakingOver && key.includes(':alias/'));
+  const areKeysLost = [signing.kms, backups ?? signing.kms].every(isLost);
   const resources = await discoverRetainedResources(clients, address, {
     network,
     ...(!areKeysLost && { signing: signing.kms, backups }),
