@@ -83,7 +83,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const isSecondVault = secondVault !== undefined && storedLocation === secondVault;
   const settings = getBucketSettings(location);
   const moved = isSecondVault ? moveToSecondAccount({ ...draft, secondVault }) : undefined;
-  const asOf = location.s3?.asOf;
+  const asOf = settings?.asOf;
   if (asOf !== undefined && moved === undefined && existsSync(path('signing-key.pem')))
     throw new UsageError(`${path('signing-key.pem')} may be the stolen key`, 'Run this in an empty folder.');
   await writeGitignore(file);
