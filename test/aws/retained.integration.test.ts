@@ -57,12 +57,12 @@ test('finds the retained resources of a vault', async () => {
   });
 });
 
-test('finds a vault whose other keys were lost with their Region', async () => {
+test('a retained vault is found even if some of its keys were lost with their Region', async () => {
   const { keys } = await findRetainedResources(clientsWith({}), { network: 'acme' });
   expect(keys).toEqual({ vault: keyNumber(1), identities: keyNumber(4) });
 });
 
-test('finds the key of a second vault whose stack is gone, and nothing where there is no bucket', async () => {
+test('a retained second vault’s key is found after its stack is deleted, and nothing without a bucket', async () => {
   expect(await findRetainedSecondVault(clientsWith({}), 'alias/second')).toEqual({
     key: keyNumber(1),
     accessLogs: 'acme-logs',
@@ -101,7 +101,7 @@ describe('in a deployed network', () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
-  test('a secret that its stack could not write is refused', async () => {
+  test('a retained secret under a key that the stack cannot use is refused, with the command to fix it', async () => {
     const remedy = expect.stringContaining(`update-secret --secret-id ${SECRET.Name} --kms-key-id ${keyNumber(5)}`);
     const refused = { name: 'RetainedUnusable', remedy };
     await expect(findRetainedSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);

@@ -76,7 +76,7 @@ test('every example belongs to a command', () => {
   expect(paths).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
 });
 
-describe('the config', () => {
+describe('choosing the config file', () => {
   test.each([
     [[], { LEDGERHOLD_CONFIG: 'no-variable.yaml' }, 'no-variable.yaml'],
     [['-c', 'no-option.yaml'], { LEDGERHOLD_CONFIG: 'no-variable.yaml' }, 'no-option.yaml'],

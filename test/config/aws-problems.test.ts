@@ -126,7 +126,7 @@ describe('subnets in another order', () => {
     expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
   });
 
-  test('stay apart with `stackGroup`', () => {
+  test('`stackGroup` keeps nodes with reordered subnets in separate stacks', () => {
     expect(group({ ...reordered, stackGroup: 'b' })).toEqual({ stacks: [['a'], ['b']], problems: [] });
   });
 });

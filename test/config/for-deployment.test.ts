@@ -23,7 +23,7 @@ test('settings that a deployment does not need are still validated', () => {
   expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(/ledgerhold.yaml:2:13 encryption: /);
 });
 
-test.each(['', 'a text', '[1, 2]'])('a file with "%s" is no config', (text) => {
+test.each(['', 'a text', '[1, 2]'])('a file with "%s" is refused as an invalid config', (text) => {
   expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(
     expect.objectContaining({ name: 'ConfigInvalid' }),
   );

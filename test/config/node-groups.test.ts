@@ -32,7 +32,7 @@ describe('groups of nodes', () => {
     expect(named([node('a'), node('b')])).toEqual([['a', 'b']]);
   });
 
-  test('hold nodes of one private network only', () => {
+  test('nodes in different VPCs go into different stacks', () => {
     const nodes = [node('a'), node('b', vpc('1')), node('c', vpc('2')), node('d', vpc('1')), node('e')];
     expect(named(nodes)).toEqual([['a', 'e'], ['b', 'd'], ['c']]);
     expect(groupNodesIntoStacks(config(nodes)).map((group) => group.vpc?.id)).toEqual([

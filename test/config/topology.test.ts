@@ -100,14 +100,14 @@ describe('a node whose writers are stopped', () => {
     expect(problemsOf(components)).toEqual([expect.stringContaining('stop what writes to them with `quiesce`')]);
   });
 
-  test('says how each database in RDS is read', () => {
+  test('with `quiesce`, each RDS database needs an address at which to check for writers', () => {
     const components = `participant: { rds: db }, sequencer: { ${db} }`;
     expect(problemsOf(components, quiesce)).toEqual([
       `${at}.participant: with \`quiesce\`, a run checks that nothing writes to this database. Give its user and name: positions: { url: … }`,
     ]);
   });
 
-  test('still loses both of two sequencers with their instance', () => {
+  test('two sequencers on one instance are refused, since both would be lost together', () => {
     const components = `s-1: { role: sequencer, ${db} }, s-2: { role: sequencer, ${db} }`;
     expect(problemsOf(components, quiesce)).toEqual([expect.stringContaining('both would be lost together')]);
   });

@@ -83,17 +83,14 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       }
     });
 
-    test.each(sampled)(
-      'a %s whose schema has changed reads the same positions or unknown, never other ones',
-      (role, facts) => {
-        const before = protocol.positions.read(role, facts);
-        for (const altered of listAlteredFacts(protocol, facts)) {
-          const after = protocol.positions.read(role, altered);
-          // Data about other nodes may be missing after the schema change, but must never differ.
-          if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
-        }
-      },
-    );
+    test.each(sampled)('a changed %s schema gives the same positions or unknown, never wrong ones', (role, facts) => {
+      const before = protocol.positions.read(role, facts);
+      for (const altered of listAlteredFacts(protocol, facts)) {
+        const after = protocol.positions.read(role, altered);
+        // Data about other nodes may be missing after the schema change, but must never differ.
+        if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
+      }
+    });
   });
 }
 

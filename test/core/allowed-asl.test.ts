@@ -23,7 +23,7 @@ function parts() {
 }
 type Parts = ReturnType<typeof parts>;
 
-test('the backup is allowed', () => {
+test('the backup workflow uses only supported Step Functions features', () => {
   expect(() => parseAllowedMachine(loadBuiltWorkflow('backup'))).not.toThrow();
 });
 

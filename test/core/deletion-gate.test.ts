@@ -22,21 +22,21 @@ const listRefused = (backups: readonly Partial<StoredBackup>[], results: readonl
 const read = (seq: number): Result => ({ kind: 'read', seq, files: [] });
 const damaged = { isWhole: false };
 
-test('nothing is deleted in a store of another network', () => {
+test('nothing is deleted in another network’s vault', () => {
   expect(() => listDeletionRefusals({ network: 'other', store, backups: [] })).toThrow(ForeignVault);
 });
 
-test('the newest backup that was read, restored or opened stays, and so does the newest', () => {
+test('the newest backup is protected from deletion, and so is the newest that was read, restored or decrypted', () => {
   const results: Result[] = [read(1), read(2), { kind: 'restore', seq: 3 }, { kind: 'key', seq: 4, opened: true }];
   expect(listRefused([{}, {}, {}, {}, {}, {}], results)).toEqual([2, 3, 4, 6]);
 });
 
-test('a read counts only in its own vault', () => {
+test('verifying a backup protects it only in the vault where it was read', () => {
   const request = { network: 'net', backups: toBackups([{}, {}]), evidence: toEvidence([read(1)]) };
   expect([...listDeletionRefusals({ ...request, store: { ...store, role: 'second' } }).keys()]).toEqual([2]);
 });
 
-test('a backup that did not load, or is not verified, protects no older one', () => {
+test('a backup that failed its restore test or is unverified does not allow deleting an older one', () => {
   expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
 });
 
@@ -56,7 +56,7 @@ test('a damaged backup may go only if a newer one is whole, and no other vault m
   expect(listRefused([damaged, ...elsewhere, {}, damaged])).toEqual([2, 3, 4, 5]);
 });
 
-test('nothing is deleted while the newest record cannot be used', () => {
+test('nothing is deleted while the newest record of checks is unreadable', () => {
   const evidence = { ...NO_EVIDENCE, unreadable: 'evidence/a/1.json' };
   expect(listDeletionRefusals({ network: 'net', store, backups: toBackups([{}, {}]), evidence }).size).toBe(2);
 });

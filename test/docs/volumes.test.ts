@@ -43,7 +43,7 @@ test.each([
   ['CreateTags', SNAPSHOT, { 'ec2:CreateAction': 'CreateSnapshot' }],
   ['CreateTags', SNAPSHOT, { 'ec2:CreateAction': 'CreateSnapshots' }],
   ['DeleteSnapshot', SNAPSHOT, { 'aws:ResourceTag/ledgerhold:network': 'acme' }],
-])('the policy on the page allows ec2:%s of %s', async (action, resource, context) => {
+])('the documented IAM policy allows ec2:%s of %s', async (action, resource, context) => {
   expect(await isAllowed(action, resource, context as Record<string, string>)).toBe(true);
 });
 

@@ -89,7 +89,7 @@ describeWithEmulator('moto', 'copies of restore tests, by Moto', (python) => {
     ];
   };
 
-  test('are restored, found by their tags, and deleted, and nothing else is', async () => {
+  test('a restore test’s databases are created, found by their tags and deleted, and no others are touched', async () => {
     const before = await existing();
     await restored(await targetOf('instance', 'ledger'));
     await restored(await targetOf('cluster', 'aurora'));

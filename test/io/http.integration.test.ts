@@ -52,7 +52,7 @@ describe('a guarded call', () => {
     expect(await failure(url, { resolve })).toMatchObject({ name: 'AddressRefused' });
   });
 
-  test('never goes to a private address for a host that is only listed', async () => {
+  test('a listed host name that resolves to a private address is refused', async () => {
     const resolve = async () => [{ address: '127.0.0.1', family: 4 }];
     const http = createGuardedHttp({ origins: [], hosts: ['listed.example'] }, { resolve });
     await expect(http('https://listed.example/')).rejects.toMatchObject({ name: 'AddressRefused' });

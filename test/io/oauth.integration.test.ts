@@ -165,7 +165,7 @@ describe('unsafe auth', () => {
     'http://[::1]/',
     'http://wallet.localhost:80/',
     'http://validator:5003',
-  ])('is for %s', (url) => {
+  ])('unsafe auth is allowed for %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
   });
 

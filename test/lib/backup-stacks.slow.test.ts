@@ -128,7 +128,7 @@ describe('a schedule', () => {
 describe('a node in a private network', () => {
   const [main, own] = templatesOf([canton('public'), canton('private', { vpc: place })]);
 
-  test('has a stack with steps and a state machine of its own, over the same vault', () => {
+  test('gets its own stack and state machine, and shares the vault', () => {
     own?.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       StateMachineName: 'ledgerhold-acme_Group2_Backup',
     });

@@ -51,7 +51,7 @@ test.each([
   expect(lines.length).toBeLessThan(5);
 });
 
-test('a backup of the package is one of its class', async () => {
+test('a user’s subclass of LedgerBackup is an instance of both classes', async () => {
   const file = join(folder, 'well.yaml');
   await writeFile(file, `network: acme\nnodes: [${participant('p-1')}]\n`);
   const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Mine');

@@ -24,12 +24,12 @@ test('the Lambda steps’ lists name every ledger except chains', () => {
 });
 
 describe.each(ledgers.filter(({ example }) => example !== undefined))(
-  '$name, by the example that `init` writes',
+  '$name, with the example config that `init` writes',
   (ledger) => {
     const text = readFileSync(new URL(`../../examples/${ledger.example}/ledgerhold.yaml`, import.meta.url), 'utf8');
     const { nodes } = parse(text) as { nodes: { protocol: string }[] };
 
-    test('is the ledger of its first node', () => expect(nodes[0]?.protocol).toBe(ledger.name));
+    test('the example’s first node uses this ledger', () => expect(nodes[0]?.protocol).toBe(ledger.name));
     if (ledger.keeps === 'sets') behavesLikeALedger(ledger, nodes[0] ?? {});
   },
 );

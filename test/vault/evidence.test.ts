@@ -72,7 +72,7 @@ describe('evidence records', () => {
     expect(backups.map((each) => findKeyTest(evidence, each)?.opened)).toEqual([true, undefined, true, undefined]);
   });
 
-  test('of results from the future, only the bad ones count', async () => {
+  test('of results dated in the future, only failures count', async () => {
     const { record, load } = await createRecords();
     await record(20, [read(1), damaged(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
     const evidence = await load(10);
@@ -80,19 +80,22 @@ describe('evidence records', () => {
     expect(findLastGoodRestore(evidence)).toBeUndefined();
   });
 
-  test.each(['forged', 'damaged', 'replayed'])('a %s record clears no damage, and is named', async (kind) => {
-    const { record, load, vault } = await createRecords();
-    await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
-    await record(2, [damaged(2)]);
-    const key = getEvidenceKey('node', 3);
-    if (kind === 'forged') await record(3, [read(2)], generateKeys());
-    else
-      await vault.putOnce(key, (kind === 'replayed' && (await vault.get(getEvidenceKey('node', 1)))) || Buffer.of(1));
-    expect(await load()).toMatchObject({ unreadable: key, read: { first: [] }, damage: [{ seq: 2 }] });
-    await record(4, [read(1)]);
-    expect((await load()).unreadable).toBeUndefined();
-    expect(await load()).toMatchObject({ keys: [], restores: [], damage: [{ seq: 2 }] });
-  });
+  test.each(['forged', 'damaged', 'replayed'])(
+    'a %s record of checks is reported, and clears no known damage',
+    async (kind) => {
+      const { record, load, vault } = await createRecords();
+      await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
+      await record(2, [damaged(2)]);
+      const key = getEvidenceKey('node', 3);
+      if (kind === 'forged') await record(3, [read(2)], generateKeys());
+      else
+        await vault.putOnce(key, (kind === 'replayed' && (await vault.get(getEvidenceKey('node', 1)))) || Buffer.of(1));
+      expect(await load()).toMatchObject({ unreadable: key, read: { first: [] }, damage: [{ seq: 2 }] });
+      await record(4, [read(1)]);
+      expect((await load()).unreadable).toBeUndefined();
+      expect(await load()).toMatchObject({ keys: [], restores: [], damage: [{ seq: 2 }] });
+    },
+  );
 
   test('each of many backups that failed a test stays marked', async () => {
     const { record, load } = await createRecords();
@@ -103,13 +106,13 @@ describe('evidence records', () => {
     expect((await load()).restores).toHaveLength(100);
   });
 
-  test('an object with the highest number is named', async () => {
+  test('a stray record with the highest possible number is reported as blocking', async () => {
     const { record, vault } = await createRecords();
     await vault.putOnce(getEvidenceKey('node', MAX_SEQ), Buffer.of(1));
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });
   });
 
-  test('damage ends with its backup, but a shared chunk’s lasts while the chunk does', async () => {
+  test('recorded damage ends when its backup expires, but a shared chunk’s lasts until the chunk is deleted', async () => {
     const { record, load, vault } = await createRecords();
     const chunk = 'sets/node/pieces/a/1/x';
     await record(1, [damaged(1), damaged(1, chunk)]);

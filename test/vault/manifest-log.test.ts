@@ -30,7 +30,7 @@ const damages: [string, (sealed: Uint8Array) => Uint8Array][] = [
   ['nothing in it', () => new Uint8Array()],
 ];
 
-describe('behind a manifest with', () => {
+describe('a damaged newest manifest, with', () => {
   test.each(damages)('%s no run starts, and the remedy fixes it', async (_, damaged) => {
     const { vault, sealed } = await twoSets();
     vault.objects.set(HEAD, damaged(sealed));

@@ -38,7 +38,7 @@ test('the highest number is found, whatever was seen before and whatever is miss
   );
 });
 
-test('the highest numbers that a key can have are found, too, and end the search', async () => {
+test('the search also finds the highest possible number, and ends there', async () => {
   for (const some of [[99_999_999], [1, 90_000_000], [7, 99_999_998, 99_999_999]]) {
     expect(await findNewestNumber(filled(some).vault, numbered)).toBe(Math.max(...some));
   }

@@ -56,12 +56,12 @@ function createNode() {
   };
 }
 
-describe('a position that falls', () => {
+describe('a ledger position that goes backwards', () => {
   test.each([
     [4, 2, []],
     [3, 2, [1]],
     [2, 50, [1]],
-  ])('from migration 3 to %i with the offset %i keeps %j', async (migration, end, kept) => {
+  ])('going from migration 3 to %i with offset %i keeps the backups %j', async (migration, end, kept) => {
     const node = createNode();
     const inMigration = (id: number, offset: number) => {
       const { app, ledger } = at(offset);
@@ -107,7 +107,7 @@ describe('a position that falls', () => {
   test.each([
     [100, []],
     [99, [2]],
-  ])('to %i is explained by a restore only down to the restored backup', async (end, kept) => {
+  ])('a drop to %i counts as caused by a restore only down to the restored backup’s position', async (end, kept) => {
     const { vault, backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(100));
     await backUp(2, at(207));

@@ -21,7 +21,7 @@ test.each([
   expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(message) } }]);
 });
 
-test('with --vault, no action writes to the vault of a config that happens to be there', async () => {
+test('with --vault, the console offers no action that writes to the local config’s vault', async () => {
   const listActions = async (access: { vault?: string }) => {
     const service = await openVaultConsole(await loadTestContext({ cwd: chain.cwd }, access), { allowActions: true });
     return (await service.readState()).actions;

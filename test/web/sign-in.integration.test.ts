@@ -80,7 +80,7 @@ test('an operator signs in with PKCE, returns to the view, and acts under their 
   await service.waitUntilIdle();
 });
 
-test('a proxy may keep the console’s path, or remove it', async () => {
+test('the console works whether or not a proxy strips its path', async () => {
   const { signIn, getStatus } = await startConsole();
   await signIn('viewer');
   for (const path of ['/backups/api/state', '/api/state', `${ORIGIN}//api/state`])

@@ -92,7 +92,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     expect(view.faults).toEqual([]);
   });
 
-  test('a node that hangs does not keep the Overview empty, nor make it green', async () => {
+  test('a hanging node leaves the Overview neither empty nor green', async () => {
     const release = consortium.holdBlock(0);
     await using program = await startConsoleProgram([], consortium);
     await using view = await openConsolePage(getBrowser(), program);

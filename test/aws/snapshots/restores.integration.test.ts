@@ -251,7 +251,7 @@ describe('storage, tags and log exports', () => {
     },
   );
 
-  test('Aurora’s writer gets its parameter group and the tags, and its readers are named', async () => {
+  test('a restored Aurora writer gets its parameter group and tags, and readers are listed as not restored', async () => {
     const members = ['writer', 'reader'].map((id) => ({ DBInstanceIdentifier: id, IsClusterWriter: id === 'writer' }));
     rds.addCluster('aurora', { ...OWNED, DBClusterMembers: members });
     rds.addInstance('writer', { DBClusterIdentifier: 'aurora', MonitoringInterval: 30 });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatSetDetails } from '../../../src/cli/render/sets/show.ts';
 import type { SetDetails } from '../../../src/features/status/sets/details.ts';
 
-test('show prints a fact once: with its receipt, or from the manifest if the receipt is missing', () => {
+test('`show` prints each fact once, from the receipt or else from the manifest', () => {
   const at = '2026-11-21T04:00:00Z';
   const value = {
     sealedAt: at,

@@ -43,7 +43,7 @@ describe('wrapping', () => {
     expect(wrapLines(['  # why', '  true', line], 24)).toHaveLength(4);
   });
 
-  test('leaves what follows a comment whole, up to the next empty line', () => {
+  test('does not wrap the commands after a comment, up to the next empty line', () => {
     const line = '  mv the-old-folder the-new-folder';
     expect(wrapLines(['  # why', line, '', line], 24)).toEqual([
       '  # why',

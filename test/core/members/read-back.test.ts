@@ -7,6 +7,6 @@ test.each([
   ['00000008', 1],
   ['ffffffff', 3],
   ['0000000d', 6],
-])('an object whose key has a SHA-256 of %s… has day %i of the week, as the format says', (start, day) => {
+])('an object whose key’s SHA-256 starts with %s is re-read on day %i of the week', (start, day) => {
   expect(getReadBackDayIndex(Sha256.parse(start.padEnd(64, 'f')))).toBe(day);
 });

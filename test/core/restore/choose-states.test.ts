@@ -155,7 +155,7 @@ describe('a backup taken between the restores of the sequencer and of its partic
     ['by its log', byLog, 1.5 * HOUR],
     ['to a standby, which lacks an event from just before its last commit', byStandby, HOUR - 1],
     ['from a backup, and the participant has read an event before that was undone', { undone: 9_000_000 }, 8000],
-  ])('it has undone events: %s', (_, restore, newest) => {
+  ])('an older backup is chosen if the newest has events that a restore undid: %s', (_, restore, newest) => {
     expect(chosenWith(restore, newest)).toBe('bank/1');
   });
 
@@ -164,7 +164,7 @@ describe('a backup taken between the restores of the sequencer and of its partic
     ['from before the point in time', byLog, HOUR - 1],
     ['from after the restore', byStandby, 2.5 * HOUR],
     ['that came back with an undo', { undone: 9_000_000 }, 1.5 * HOUR],
-  ])('it fits with a last event %s', (_, restore, newest) => {
+  ])('the newest backup is chosen if its last event is %s', (_, restore, newest) => {
     expect(chosenWith(restore, newest)).toBe('bank/2');
   });
 });

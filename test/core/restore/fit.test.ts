@@ -93,7 +93,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
   });
 });
 
-describe('a sequencer that serves from 200', () => {
+describe('a sequencer that has pruned events before 200', () => {
   const now: State = { choice: { kind: 'stay' }, at: 900, reading: readingAt('position', 800) };
   const pruned = sequencer([
     { ...now, reading: { ...readingAt('position', 800), servesFrom: readingAt('position', 200).counters } },
@@ -102,7 +102,7 @@ describe('a sequencer that serves from 200', () => {
     (event): State => ({ ...snapshot(`at ${event}`, 300), reading: readingAt('sequenced-ts', event) }),
   );
 
-  test('has no use for earlier dumps or snapshots', () => {
+  test('a participant’s dumps and snapshots from before the pruning point cannot be used', () => {
     expect(listTroubles(participant(dumps), pruned)).toEqual({ 'at 199': 'pruned', 'at 200': 'fits' });
     expect(listTroubles(participant([snapshot('early', 150), snapshot('late', 250)]), pruned)).toEqual({
       early: 'pruned',
@@ -110,7 +110,7 @@ describe('a sequencer that serves from 200', () => {
     });
   });
 
-  test('leaves them to a second sequencer that survives with their events', () => {
+  test('an older backup is usable if a second, surviving sequencer still has its events', () => {
     const [link] = buildReaderSourceLinks(
       [participant(dumps), pruned, sequencer([now], { id: 'other/sequencer', node: 'other' })],
       canton.laws,

@@ -13,7 +13,7 @@ test.each([
   ['bank/participant', ['bank/app', 'bank/participant', 'sync/sequencer']],
   ['sync/mediator', ['sync/mediator', 'sync/sequencer']],
   ['sync/sequencer', ['sync/mediator', 'bank/app', 'shop/participant', 'bank/participant', 'sync/sequencer']],
-])('after the loss of %s, these count, readers first', (lost, expected) => {
+])('after the loss of %s, the affected components are listed, readers before their sources', (lost, expected) => {
   const found = listAffectedPartsReadersFirst(parts, canton.laws, new Set([lost]));
   expect(found.toSorted()).toEqual(expected.toSorted());
   for (const [reader, source] of [
@@ -27,7 +27,7 @@ test.each([
   }
 });
 
-test('a wait is over when the component has passed the stop by more than the tolerance', () => {
+test('the wait after a restore ends once the component’s time passes the stop time plus the tolerance', () => {
   const reached = ['1060000000', '1060000001'].map((value) => ({ source: 'sync', value }));
   expect(computeCatchUpProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([
     false,

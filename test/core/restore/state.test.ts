@@ -31,7 +31,7 @@ const stateOf = (comments: Record<string, string | null>, planned: PlannedRestor
     Object.entries(comments).map(([name, comment]) => ({ name, oid: `oid of ${name}`, comment })),
   );
 
-describe('how far a plan has got', () => {
+describe('detecting a restore’s progress from the databases on the server', () => {
   test.each<[string, Record<string, string | null>, object]>([
     ['nothing is there', {}, { next: 'restore', beside: 'free', names }],
     ['only the old one is there', { db: 'ours since 2020' }, { next: 'restore', beside: 'free', names }],
@@ -86,7 +86,7 @@ describe('leftovers of another restore of the same backup', () => {
   });
 });
 
-describe('marks of a version that named no plan', () => {
+describe('restore markers written by an older version, without a plan id', () => {
   const old = (state: RestoreMark['state'], more = {}) => mark(state, more);
   test('belong to the plan made before them, not to a new one', () => {
     const comments = { db: old('in-place'), 'db_before_n-1': null };
@@ -98,7 +98,7 @@ describe('marks of a version that named no plan', () => {
   });
 });
 
-test('a number fits into the longest name that PostgreSQL has', () => {
+test('a numbered database name still fits PostgreSQL’s length limit', () => {
   const long = { database: 'db', beside: 'é'.repeat(31), keptAs: `${'x'.repeat(61)}_1` };
   const there = [long.beside, long.keptAs].map((name) => ({ name, oid: name, comment: 'taken' }));
   const state = decideNextDatabaseRestoreStep(long, mine, there);

@@ -29,16 +29,16 @@ test('an older backup that records no packages is not reported as lacking any', 
   expect(describeChanges(findChanges(store({}), { packages: ['p'], keySerial: 4 }))).toEqual([]);
 });
 
-test('a backup without packages lacks the first one', () => {
+test('the first package added after a backup without packages is reported', () => {
   expect(describeChanges(findChanges(store({ packages: [] }), { packages: ['p'] }))).toEqual(['packages p']);
 });
 
-test('a node that has less than its backup, as after a restore, has no change', () => {
+test('a node with fewer packages and keys than its backup, as after a restore, reports no change', () => {
   const saved = store({ packages: ['p=bonds-1.0', 'q'], keySerial: 3 });
   expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
 });
 
-test('a key change is forgotten only if the synchronizer is ahead of the node', () => {
+test('a key change is reported as lost only if the synchronizer knows a newer one than the node', () => {
   const describe = (keySerial: number) => describeForgottenKeyChanges('bank', { keySerial, confirmedKeySerial: 3 });
   expect(describe(2)?.what).toMatch(/^bank has forgotten 1 key change,/);
   expect([describe(3), describe(4)]).toEqual([undefined, undefined]);

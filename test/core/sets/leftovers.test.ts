@@ -39,7 +39,7 @@ describe('leftovers', () => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });
 
-  test('nothing that is cited, live or without a lease is ever swept', () => {
+  test('cleanup never deletes files that a manifest cites, a running backup owns, or no lease covers', () => {
     const anyLease = fc.option(
       fc
         .tuple(

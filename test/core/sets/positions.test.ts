@@ -96,7 +96,7 @@ describe('judge', () => {
       [reader(1n), reader(1n, {}, 'r2')],
       'no consistency rule compares reader with r2',
     ],
-  ])('%s: unknown, with the reason', (_, readings, reason) => {
+  ])('%s: the result is unknown, with the reason', (_, readings, reason) => {
     expect(judged(readings)).toMatchObject({
       status: 'unknown',
       reasons: expect.arrayContaining([expect.stringContaining(reason)]),
@@ -194,7 +194,7 @@ describe('microseconds', () => {
     [2n ** 63n - 1n, undefined],
   ])('%d is %s', (microseconds, text) => expect(formatIsoMicroseconds(microseconds)).toBe(text));
 
-  test('a span keeps all its digits', () => {
+  test('microseconds are printed as seconds without losing digits', () => {
     expect([formatMicrosAsSeconds(5569876n), formatMicrosAsSeconds(-1n), formatMicrosAsSeconds(0n)]).toEqual([
       '5.569876 s',
       '-0.000001 s',

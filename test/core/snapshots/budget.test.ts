@@ -82,7 +82,7 @@ describe('the quota', () => {
   });
 });
 
-describe('the default', () => {
+describe('the default retention', () => {
   test('keeps all backups where nothing is a snapshot', () => {
     expect(chooseDefaultRetention([])).toBeUndefined();
   });

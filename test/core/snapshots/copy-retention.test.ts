@@ -47,7 +47,7 @@ test('the last complete backup stays while a newer one lacks a copy', () => {
 const aurora = (seq: number, hour: number, copiedHour: number) =>
   copy(seq, 'a', copiedHour, { kind: 'cluster', slot: atHour(hour).toISOString() });
 
-test('the newest backup stays if it was copied first', () => {
+test('the newest backup’s copy is kept even if older backups were copied after it', () => {
   expect(listKept([aurora(3, 8, 9), aurora(2, 4, 10), aurora(1, 0, 11)], { keepLast: 1 })).toEqual(['a3']);
 });
 

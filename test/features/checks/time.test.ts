@@ -81,7 +81,7 @@ describe('without a config', () => {
     expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('a node that `serve` no longer has in its config is not overdue, unless that record is forged', async () => {
+  test('a node removed from the config of `serve` is not overdue, unless the record of its removal is forged', async () => {
     await backUp(0);
     await serveOnce(await folder.load([SET_NODE]));
     const chain = CHAIN_NODE_CONFIG.replace('enabled: true', 'enabled: false');
@@ -94,7 +94,7 @@ describe('without a config', () => {
     expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('`prune` records that a node is turned off, and its next scheduled backup ends that', async () => {
+  test('`prune` records that a node is disabled, until its next scheduled backup', async () => {
     await backUp(0);
     await pruneBackups(await folder.load([SET_NODE.replace('every', 'enabled: false, every')]), { node: 'toy-1' });
     expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });
@@ -121,7 +121,7 @@ describe('the scheduler', () => {
       nodes: ['toy-1'],
     });
 
-  test('has a next run while its runs start, and a missed run is a finding', async () => {
+  test('the next run is shown while runs start on time, and a missed run is reported', async () => {
     await backUp(0);
     expect(await assess(1)).toMatchObject({ nextRunAt: atHour(4).toISOString(), findings: [] });
     const late = await assess(5);

@@ -146,7 +146,7 @@ describe('a vault with problems', () => {
     ['damaged', 'format.json', '{'],
     ['newer', 'format.json', '{"format":"ledgerhold/vault/2"}'],
     ['newer', 'format-2.json', '{}'],
-  ])('is %s if %s has %s', async (kind, key, text) => {
+  ])('the vault is shown as %s if %s contains %s', async (kind, key, text) => {
     const { service, vault } = await openCopy();
     vault.overwrite(key, Buffer.from(text));
     expect((await service.readState()).fault?.kind).toBe(kind);

@@ -272,7 +272,7 @@ test('a missing spool raises an alarm and blocks the start, until a snapshot aba
   expect(await check()).toMatchObject({ status: 'GUARDED' });
 });
 
-test('a snapshot keeps a copy of the commit that it undoes, and warns', async () => {
+test('`snapshot` warns and keeps a copy if it rolls back an unfinished commit', async () => {
   writeDatabase(STORED + 2);
   writeJournal(STORED + 2);
   const bytes = readFileSync(file);

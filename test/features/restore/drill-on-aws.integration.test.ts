@@ -110,7 +110,7 @@ test.each(['--dir', '--identity', '--jobs', '--binary'])('%s gets a warning, and
   expect(fake.executions.size).toBe(1);
 });
 
-test('the options for a chain get a warning for another node', async () => {
+test('chain options give a warning when the node is not a chain', async () => {
   const vault = createFolderVault(join(folder, 'vault'));
   const keys = generateKeys();
   await writeFile(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });

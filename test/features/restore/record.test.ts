@@ -41,7 +41,10 @@ test('two plans for one node are recorded once each, also if both are run again'
   expect(await recorded([...both, ...both])).toEqual(both);
 });
 
-test.each(['restored bank/4 app', 'undone bank/5 app'])('a plan is recorded again after: %s', async (between) => {
-  const commands = ['restored bank/5 app', between, 'restored bank/5 app'];
-  expect(await recorded(commands)).toEqual(commands);
-});
+test.each(['restored bank/4 app', 'undone bank/5 app'])(
+  'applying the same plan again is recorded again after: %s',
+  async (between) => {
+    const commands = ['restored bank/5 app', between, 'restored bank/5 app'];
+    expect(await recorded(commands)).toEqual(commands);
+  },
+);

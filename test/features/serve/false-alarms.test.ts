@@ -17,7 +17,7 @@ import { SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folde
 const folder = useStatusFolder();
 const SLOT = '2026-11-01T00:00:00Z';
 
-test('the second vault verifies with the next signing key before it has the endorsement', async () => {
+test('after a key rotation, the second vault verifies with the new key before the next copy', async () => {
   await folder.sealSet(SLOT);
   const ctx = await folder.load([SET_NODE], { more: 'secondVault: { folder: ./second }' });
   await serveOnce(ctx);
@@ -55,7 +55,7 @@ test('the alarms of a node or a second vault that has left the config are cleare
   expect(log).toMatch(/renamed: RUN_FAILED cleared[^]*toy-1: SECOND_VAULT_BEHIND cleared/);
 });
 
-test('another signing key is a problem only once it has signed a backup', async () => {
+test('an unknown signing key is reported only once it has signed a backup', async () => {
   await folder.sealSet(SLOT);
   const vault = folder.openVault();
   const keys = generateKeys();

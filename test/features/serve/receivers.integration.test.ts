@@ -82,7 +82,7 @@ describe('an alarm', () => {
     '<https://evil.test|Runbook> [Runbook](https://evil.test) ![](https://evil.test) &lt;!here&gt;',
     '&😀'.repeat(3000),
     '\u0000'.repeat(3000),
-  ])('mentions nobody, labels no link, and stays within the limits: case %#', async (what) => {
+  ])('a notification has no mentions or disguised links, and fits the size limits: case %#', async (what) => {
     await using services = await startServices();
     const { alarms } = await openBoard(services.env);
     await alarms.raise('RUN_FAILED', 'shop', '', { what }, signal);
@@ -138,7 +138,7 @@ describe('notify test', () => {
     ['slack', {}, 'SLACK_URL is not set'],
     ['slack', { SLACK_URL: 'xoxb-secret' }, 'notify.slack.url is not a web address'],
     ['webhook', {}, 'has no notify.webhook'],
-  ])('--only %s with %j says: %s', async (receiver, env, message) => {
+  ])('--only %s with %j fails with: %s', async (receiver, env, message) => {
     await using services = await startServices();
     const { exit, stdout, stderr } = await runCli(['notify', 'test', '--only', receiver], { cwd, env });
     expect(exit).not.toBe(0);

@@ -77,7 +77,7 @@ test('the recovery page’s fingerprint and the vault give the newest config, an
   await expect(recover()).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('a config is stored once, also if another one shares the vault, and a node chooses between them', async () => {
+test('each config is stored once in a shared vault, and --node chooses which to recover', async () => {
   for (const node of ['bank', 'fund', 'bank', 'fund']) await store(node);
   expect(await listStored()).toHaveLength(2);
   await expect(recover()).rejects.toThrow('several configs');
@@ -111,7 +111,7 @@ test('without the right public key nothing is written', async () => {
   expect(await readdir(at('new'))).toEqual([]);
 });
 
-test('a vault without a config gives an example with its node and the user’s recipient, which deletes nothing', async () => {
+test('without a stored config, recovery writes an example config that deletes nothing', async () => {
   const keys = generateKeys();
   await runToyBackup({ vault: createFolderVault(at('disk/old')), keys }, 'one');
   expect(await recover({ publicKey: [keys.publicKey] })).toMatchObject({ storedAt: null, nodes: ['toy-1'] });

@@ -35,7 +35,7 @@ test.each([
   [{ HOME: 'home' }, /\/home\/\.local\/state\/ledgerhold\/lab-\w{12}$/],
   [{ HOME: 'one.yaml' }, /\/etc\/\.ledgerhold$/],
   [{}, /\/etc\/\.ledgerhold$/],
-])('the state folder for %j', (variables, expected) => {
+])('the state folder is chosen from the environment %j', (variables, expected) => {
   const env = Object.fromEntries(Object.entries(variables).map(([name, path]) => [name, at(path)]));
   expect(findStateFolders(at('etc'), 'lab', env).current).toMatch(expected);
 });

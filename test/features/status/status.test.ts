@@ -67,7 +67,7 @@ test('a chain has its files and the age of its recovery point', async () => {
   assertMatchesSchema(StatusJson, toStatusJson(result));
 });
 
-test('the checks and the rows share one read of a node, a chain and the members', async () => {
+test('status reads each node, chain and member from the vault only once', async () => {
   await folder.sealSet('one');
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
   await (await createHistoryRunner(place, 5)).run('one');

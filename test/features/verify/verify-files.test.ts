@@ -37,7 +37,7 @@ test('chain files are sorted into one history, and a gap is a problem of the fil
 test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
-])('an app at offset %d with a participant at 224 is %s', async (offset, status, codes) => {
+])('dumps of an app at offset %d and a participant at 224 are %s', async (offset, status, codes) => {
   await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
   await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 

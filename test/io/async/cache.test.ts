@@ -23,7 +23,7 @@ test('readers share one load until the version changes', async () => {
   expect([...(await Promise.all([read(), read()])), await read(), await read('b')]).toEqual([1, 1, 1, 2]);
 });
 
-test('an aging result is served once more while it is read again; an old one is not', async () => {
+test('a stale result is served while it is refreshed, and an expired one is not', async () => {
   const { fixture, read } = createFixture();
   await read();
   fixture.now = 1500;

@@ -117,7 +117,7 @@ describe('a delivery picks up changes made while it runs', () => {
   test.each([
     ['on again while what it has is written down', true],
     ['and left so', false],
-  ])('where it was switched off, %s', async (_, again) => {
+  ])('a member that is disabled during its delivery, %s', async (_, again) => {
     const { vault, history, join, turn, act, storeOf, later, held, shared } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');

@@ -77,7 +77,7 @@ describe('a restore test on AWS that may decrypt', () => {
     ['KMSInvalidStateException', 'failed', 'nobody can decrypt it'],
     ['DisabledException', 'failed', 'nobody can decrypt it'],
     ['AccessDeniedException', 'unknown', 'not opened: KmsKeyUnusable'],
-  ])('after %s of KMS has %s', async (refusal, outcome, text) => {
+  ])('a KMS error %s makes the restore test %s', async (refusal, outcome, text) => {
     const fixture = await createFixtureWith();
     fixture.kms.refusal = refusal;
     await fixture.drill();

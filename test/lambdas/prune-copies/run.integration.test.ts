@@ -107,7 +107,7 @@ describe('retention in the second account', () => {
     expect(await prune({ daily: 4 })).toMatchObject({ kept: 8, removed: 0 });
   });
 
-  test('deletes nothing that was copied before its owner chose a retention', async () => {
+  test('deletes no copy that was made before retention was configured', async () => {
     await liveDays('manual', 'manual');
     deployedAt = new Date(fixture.now().getTime() - 1000);
     await liveDays('manual', 'manual');

@@ -194,7 +194,7 @@ describe('the roles of a chain', () => {
     ['PlanRanges', 's3:PutObject', 'acme/chain/consortium/a-block-0-9.rlp', false],
     ['SealChain', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', true],
     ['SealChain', 's3:DeleteObject', 'acme/chain/consortium/manifests/00000001.json', false],
-  ])('%s: %s of %s is %s', async (step, action, key, allowed) => {
+  ])('the role of %s: %s on %s is allowed: %s', async (step, action, key, allowed) => {
     expect(await may({ role: `Chain/Steps/${step}`, action, resource: `${vault}/${key}`, context: once })).toBe(
       allowed,
     );

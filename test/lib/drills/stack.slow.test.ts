@@ -50,7 +50,7 @@ describe('restore tests on AWS', () => {
     expect(after?.['Resources']).toEqual(before?.['Resources']);
   });
 
-  test('need the same exports with and without `open`, so that it can be switched off', () => {
+  test('stack exports are the same with and without `open`, so that it can be switched off', () => {
     const [off, on] = [{}, { open: true }].map((more) => {
       const { app, stacks: all } = appOf({ every: '30 days', ...more });
       // References between stacks are made when the app is synthesized.

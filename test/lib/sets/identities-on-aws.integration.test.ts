@@ -232,7 +232,7 @@ describe('the promotion', () => {
     expect(current(fixture)).toBe(before);
   });
 
-  test('may be repeated, and does not bring back what a later run has replaced', async () => {
+  test('promoting identities can be repeated, but never overrides a later backup’s', async () => {
     const fixture = deployed();
     const { sealManifest: first } = await fixture.backup('s1');
     const { manifest, seq } = first as { manifest: never; seq: never };

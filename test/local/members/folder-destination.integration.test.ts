@@ -88,7 +88,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
     }
   });
 
-  test('goes to no further member once it has changed', async () => {
+  test('a file that changes in the vault is delivered to no further member', async () => {
     const { another, provide, cleanup, ...one } = await besideAVault();
     await provide(item.key, sealed);
     expect(await put(one)).toEqual({ outcome: 'written' });

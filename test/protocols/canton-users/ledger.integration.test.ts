@@ -130,7 +130,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(fresh.calls.filter((call) => call.startsWith('POST'))).toEqual([]);
   });
 
-  test('gets the others if one cannot be created, and that one the next time', async () => {
+  test('if one user cannot be created, the others are, and a second run adds that one', async () => {
     let users = 0;
     fault = (method, path) => {
       if (method !== 'POST' || path !== '/v2/users') return undefined;

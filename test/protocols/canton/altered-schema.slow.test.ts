@@ -14,7 +14,7 @@ import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const inFixtures = fixtures === undefined ? describe.skip : describe;
 
-describeWithPostgres('databases of a recorded network, restored', () => {
+describeWithPostgres('the restored databases of a recorded network', () => {
   inFixtures(`from its dumps${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`, () => {
     let server: ThrowawayPostgres;
     const source = () => ({ url: server.url('postgres'), tools: server.tools });
@@ -36,7 +36,7 @@ describeWithPostgres('databases of a recorded network, restored', () => {
     });
     afterAll(() => server?.stop());
 
-    test.each(CANTON_ROLES)('the %s answers by SQL as its dump does', async (role) => {
+    test.each(CANTON_ROLES)('SQL queries on the %s give the same answers as its dump', async (role) => {
       expect(await facts(role)).toEqual(loadRecordedFacts('a')[role]);
     });
 

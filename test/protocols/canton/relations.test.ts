@@ -59,7 +59,7 @@ describe('an app', () => {
         'store_descriptors.descriptor': descriptor(id),
       }),
     ],
-  ])('belongs to the participant that %s names', (_, naming) => {
+  ])('an app’s dump must belong to the participant that %s names', (_, naming) => {
     const judgeApp = (id: string) =>
       judgeReadings(splice, read('validator-app', app(200n, naming(id)), splice), participant);
     expect(judgeApp(VALIDATOR_ID).status).toBe('proven');
@@ -124,13 +124,13 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('serves a member only after its lower bound, unless a second sequencer has the events', () => {
+  test('a participant older than the sequencer’s pruning point is unverified, unless a second sequencer has the events', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest - 1n)).status).toBe('proven');
     expect(judgeReadings(canton, participant, prunedTo(newest)).status).toBe('unknown');
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('agrees with a receipt that has only its positions, and not with one that has other members', () => {
+  test('matches an older receipt that has only positions, but not one with other members', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

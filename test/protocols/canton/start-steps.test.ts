@@ -24,7 +24,7 @@ test.each(['canton', 'splice', 'splice-sv'])(
   },
 );
 
-test('a mediator repeats its key changes, and an app has nothing to repeat', async () => {
+test('after a restore, a mediator must repeat its key changes, and an app has no such step', async () => {
   const mediator = (await listSteps('canton', { component: 'mediator', role: 'mediator' })).join('\n');
   expect(mediator).toMatch(/^# start the node.*remove_key/s);
   expect(mediator).not.toContain('DAR');

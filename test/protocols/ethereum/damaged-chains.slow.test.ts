@@ -175,7 +175,7 @@ describe('a chain of the Istanbul family', () => {
     }
   });
 
-  test('is one with a round of four bytes in QBFT, if the next block says so', async () => {
+  test('a QBFT header with a four-byte round is recognized from the next block', async () => {
     const { blocks } = await buildToyChain([
       {},
       { seal: buildQbftSeal(Uint8Array.of(1, 0, 0, 0)) },

@@ -175,7 +175,7 @@ nodes:
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('is remembered when the config names the old node again', async () => {
+  test('warns if the config points to the old node again after a restore', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     expect((await cli('doctor')).stdout).not.toContain('may be the old node');
@@ -186,7 +186,7 @@ nodes:
     expect((await cli('backup')).stderr).toContain(warning);
   });
 
-  test('is refused for a node that is behind, also as a dry run, and the vault does not name that node', async () => {
+  test('a restore into a node that is behind is refused, even as a dry run, and is not recorded', async () => {
     await stop(master);
     network.chain.height -= 1;
     expect(await apply('--dry-run')).toMatchObject({ code: 'SET_BLOCK_MISSING' });
@@ -295,7 +295,7 @@ nodes:
     );
   });
 
-  test('is refused for the node of another plan, so that the record names who may send', async () => {
+  test('a plan is refused if the config names another node than the plan does', async () => {
     await stop(master);
     await config(replica);
     expect(await apply('--fenced')).toMatchObject({
@@ -305,7 +305,7 @@ nodes:
     expect(replica?.wallet.size).toBe(1);
   });
 
-  test('sees the node that an earlier restore has given the same keys', async () => {
+  test('a second restore detects the node that an earlier restore gave the same keys', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });

@@ -155,7 +155,7 @@ nodes:
     });
   });
 
-  test('is no miner of its own, and the only miner is not paused, or `doctor` says so', async () => {
+  test('`doctor` reports a standby that mines with its own key, and a sole miner that is paused', async () => {
     const [own = ''] = ownedBy(standby);
     const mine = (address = '') => ({ address, type: 'mine' });
     network.chain.permissions = [mine(own)];

@@ -126,7 +126,7 @@ describe('a stored data folder', () => {
     expect(await reader?.stream?.(inHalves(archive))).toMatchObject({ status: 'unknown' });
   });
 
-  test.each([...REQUIRED_ENTRIES])('is not made without %s', async (name) => {
+  test.each([...REQUIRED_ENTRIES])('a data folder without %s is refused', async (name) => {
     const data = await makeData();
     await rm(join(data, name), { recursive: true });
     await expect(splitDataFolderIntoTarChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });

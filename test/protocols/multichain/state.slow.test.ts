@@ -61,7 +61,7 @@ describe('a replica that a backup stops', () => {
     ['a stop command that does nothing', { stop: 'true', more: 'stopWithin: 1 second' }, 'REPLICA_NOT_STOPPED'],
     ['a stop command that fails', { stop: 'false', more: 'stopWithin: 1 second' }, 'COMMAND_FAILED'],
     ['a gate that does not close', { more: 'gate: { close: "false", open: "true" }' }, 'COMMAND_FAILED'],
-  ])('runs on after %s', async (_what, commands, code) => {
+  ])('the replica keeps running after %s', async (_what, commands, code) => {
     await fixture.configure(commands);
     expect(await fixture.json('backup')).toMatchObject({ code });
     expect(await fixture.isRunning()).toBe(true);

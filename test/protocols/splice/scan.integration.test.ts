@@ -34,7 +34,7 @@ describe('fetchScanFacts', () => {
     expect(facts).toEqual({ serial: '1', logicalSynchronizer: global, migrationId: '4' });
   });
 
-  test('serial 0 is a serial', async () => {
+  test('a serial of 0 is not treated as missing', async () => {
     const domainSequencers = [domain(global, [4, 0]), domain('next::1220ef', [5, 1])];
     expect(await factsFrom({ serial: 0 }, { domainSequencers })).toEqual({
       serial: '0',

@@ -96,7 +96,7 @@ describe('its app', () => {
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 
-  test('is not looked for in the database of its participant, nor the other way round', () => {
+  test('an app’s database is refused as a participant’s, and the other way round', () => {
     expect(splice.positions.read('validator-app', buildLedgerFacts('7'))).toMatchObject({ status: 'refused' });
     expect(splice.positions.read('participant', buildAppFacts(['4', formatStoreOffset(7n)]))).toMatchObject({
       status: 'refused',
@@ -113,7 +113,7 @@ describe('its participant', () => {
       expect(answer).toMatchObject({ status: 'refused', reason: expect.stringContaining('empty') });
   });
 
-  test('is named with its prefix, whether or not the database writes it', () => {
+  test('a participant’s id gets its prefix, whether or not the database stores it', () => {
     expect(splice.positions.read('participant', buildLedgerFacts('7'))).toMatchObject({ identity: VALIDATOR_ID });
     const prefixed = { lapi_parameters: buildRows({ ledger_end: '7', participant_id: VALIDATOR_ID }) };
     expect(splice.positions.read('participant', buildLedgerFacts('7', prefixed))).toMatchObject({

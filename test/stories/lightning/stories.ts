@@ -118,7 +118,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('old', 2);
     });
 
-    test('a node that spooled waits for its replica and its spool, and then has its last state', async () => {
+    test('a node that spooled starts only with its replica and its spool, and then has its last state', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await operator.killReplica();
@@ -269,7 +269,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['check', 'lightningd'])(
-      'once %s has shown the replica what a killed plugin missed, the funds come back without the old state',
+      'once %s reveals a change that a killed plugin missed, the funds are recovered without using the old state',
       async (witness) => {
         await payWhileStopping('killed plugin');
         if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });
@@ -302,7 +302,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(await (await start('new')).hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
     });
 
-    test('another node under the same name replaces nothing, and the first one starts again unattended', async () => {
+    test('another node with the same name overwrites nothing, and the first one restarts unattended', async () => {
       await old.stop();
       await operator.setUp('other');
       const other = await start('other');

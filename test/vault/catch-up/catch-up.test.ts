@@ -148,7 +148,7 @@ describe('an older vault', () => {
     await expectBothSound(vault, second);
   });
 
-  test('catches up after both branches have expired backups', async () => {
+  test('catches up after backups have expired in both vaults', async () => {
     const { vault, second } = await createOlderVault();
     await keepLast(second, 1);
     await backUp(vault, [4, 5, 6]);
@@ -216,7 +216,7 @@ describe('an older vault', () => {
     });
   });
 
-  test('keeps the copy’s newest backup if the node came back from the same image', async () => {
+  test('if the node was rolled back too, the copy’s newest backup is kept as the last before the rollback', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], { ...healthy, ledger: buildReading('ledger', 'end', 207) });
     await backUp(vault, [5]);
@@ -224,7 +224,7 @@ describe('an older vault', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
   });
 
-  test('keeps the copy’s newest backup in place of one from before a rollback that has expired there', async () => {
+  test('if the last backup before a rollback has expired in the copy, the copy’s newest is kept instead', async () => {
     const vault = new MemoryVault();
     const ahead = { ...healthy, ledger: buildReading('ledger', 'end', 207) };
     await backUp(vault, [1], ahead);

@@ -350,7 +350,7 @@ describe('the cost of a copy', () => {
     return { from, to };
   }
 
-  test('does not grow with expired backups', async () => {
+  test('the number of requests does not grow with expired backups', async () => {
     const [few, many] = await Promise.all([copyWithOneKept(2), copyWithOneKept(19)]);
     expect(await countRequests(many.from, many.to)).toBe(await countRequests(few.from, few.to));
   });

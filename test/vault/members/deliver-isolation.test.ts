@@ -146,7 +146,7 @@ describe('a fault in one chain, member or registration', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('invited');
   });
 
-  test('a delivery that does not know of a new registration yet hides nothing of what was delivered there', async () => {
+  test('a delivery that started before a re-registration does not make files be delivered again', async () => {
     const { vault, history, join, run, registry, openDestination } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');

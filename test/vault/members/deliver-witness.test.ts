@@ -164,7 +164,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 12 - files.length } });
   });
 
-  test('keeps no sound manifest from others by what it has of a damaged one', async () => {
+  test('a damaged manifest that one member has started on does not block intact ones for the others', async () => {
     const { history, vault, join, run, take, act, held } = witnessFixture();
     for (const body of ['a', 'b']) await history.seal(bytes(body));
     await join('bank-a');
@@ -197,7 +197,7 @@ describe('a member that takes no chain files', () => {
     expect(await alarms()).toEqual({});
   });
 
-  test('is not filled with files under other manifests than it has', async () => {
+  test('gets no files if the vault’s manifests differ from those that it already has', async () => {
     const { history, join, run, take, held, vault } = witnessFixture();
     for (let n = 0; n < 3; n++) await history.seal(bytes(String(n)));
     await join('bank-a', { chainFiles: false });

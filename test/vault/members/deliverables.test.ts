@@ -95,7 +95,7 @@ describe('the manifests after a cursor', () => {
     expect(atOnce.most).toBe(16);
   });
 
-  test('cost four reads each, and where there is one new one no read more than its end', async () => {
+  test('each manifest costs four reads, and none is read twice', async () => {
     const { units, calls, seal } = await chainOf(1);
     const first = (await units().next()).value as DeliveryUnit;
     await seal();
@@ -121,7 +121,7 @@ describe('the manifests after a cursor', () => {
     expect(String(error)).toMatch(/00000006|slot-6/);
   });
 
-  test('end where one follows another history than those before it', async () => {
+  test('stop with a damage error at a manifest from another history', async () => {
     const { units, memory } = await chainOf(8);
     const other = await chainOf(0);
     const history = new ToyHistory(other.memory);

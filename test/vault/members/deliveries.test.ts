@@ -201,7 +201,7 @@ describe('two deliveries at once', () => {
     return { state, append, standing: () => readDeliveredState(vault, member) };
   }
 
-  test('list what only one of them has put, also after each has read the other’s', async () => {
+  test('files that only one delivery wrote are counted, even after each has read the other’s receipts', async () => {
     const { state, append, standing } = await both();
     const ours = await append(state, item('a', 'written'));
     let theirs = await append(state, item('a', 'same'), item('b', 'written'));

@@ -181,7 +181,7 @@ describe('a destination with an idle timeout', () => {
     ['read', (of) => of.read?.('a', never)],
     ['put', (of) => of.put(item, async function* () {}, never)],
   ] as [string, (of: ReturnType<typeof withIdleTimeout>) => Promise<unknown>][])(
-    '%s ends with MemberUnavailable, though its call ends badly later',
+    '%s times out with MemberUnavailable, even if the call fails later',
     async (_, ask) => {
       const { time, destination, store, stuck } = made();
       store.fault = 'stuck';

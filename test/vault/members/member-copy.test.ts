@@ -60,7 +60,7 @@ describe('a member’s copy', () => {
     expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} cites`);
   });
 
-  test('is unknown before the first manifest has come', async () => {
+  test('verification is unknown before the first manifest has arrived', async () => {
     const { status, codes } = await prove(await createMemberCopy(fixture.vault, 0));
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });

@@ -62,7 +62,7 @@ describe('a destination that another vault has filled', () => {
     expect(await now.run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
   });
 
-  test('is found where a member moves to it', async () => {
+  test('a member that moves to such a destination is suspended', async () => {
     const { before, now } = await deployedAgain();
     const store = now.storeOf('bank-a');
     const there = [...store.objects];
@@ -99,7 +99,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('is ours if a receipt of an earlier registration names it, as those of the first release do', async () => {
+  test('is recognized as ours by a receipt of an earlier registration, as the first release wrote them', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -128,7 +128,7 @@ describe('a destination that another vault has filled', () => {
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });
 
-  test('is filled if it has only a format, and we may read', async () => {
+  test('a readable destination with only a format.json is delivered to', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -171,7 +171,7 @@ describe('a copy that is newer than the vault', () => {
     ['the history', 9],
     ['everything', 1],
   ] as const)(
-    'gets nothing and is not accused: the vault has %s of an old day, and %i runs since',
+    'a member ahead of the vault gets nothing and is not blamed: the vault has %s of an old day, and %i runs since',
     async (keeps, runs) => {
       const { now, written } = await setBack(keeps);
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));
@@ -187,7 +187,7 @@ describe('a copy that is newer than the vault', () => {
     },
   );
 
-  test('also stops the delivery to a member that lacks those runs', async () => {
+  test('a member that is ahead of the vault also stops deliveries to the other members', async () => {
     const { now } = await setBack('everything');
     await now.join('bank-b');
     await now.history.seal(Buffer.from('other'));

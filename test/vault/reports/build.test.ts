@@ -62,7 +62,7 @@ describe('a report as a whole', () => {
   test.each([
     ['no key', () => [], 'unknown'],
     ['another key', () => [generateKeys().publicKey], 'not-met'],
-  ])('with %s has no row that is met', async (_, getKeys, result) => {
+  ])('with %s, no requirement is reported as met', async (_, getKeys, result) => {
     const report = await (await createGoodDay()).report({ policy: WITH_CHAIN, publicKeys: getKeys() });
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
   });
@@ -176,7 +176,7 @@ describe('the RPO', () => {
     expect(findRow(await fixture.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });
   });
 
-  test('has no objective without a config', async () => {
+  test('without a config, the RPO result is unknown', async () => {
     const row = findRow(await (await createGoodDay()).report({ policy: undefined }), 'rpo');
     expect(row).toMatchObject({ result: 'unknown', text: expect.stringMatching(/would have lost 4 h/) });
   });
@@ -260,7 +260,7 @@ describe('encryption and the second copy', () => {
     expect([row?.result, row?.details[0]]).toEqual(['not-met', expect.stringMatching(detail)]);
   });
 
-  test('a fresh backup may still be on its way, and an expired one is not counted', async () => {
+  test('a fresh backup without a copy counts as pending, and an expired one is not counted', async () => {
     const fixture = await createGoodDay();
     await fixture.backUp([23]);
     await expire(fixture, 2);

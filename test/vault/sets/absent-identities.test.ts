@@ -53,7 +53,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(report.sets[0]?.findings).toMatchObject([{ level: 'note', code: 'IDENTITIES_ABSENT' }]);
   });
 
-  test('cannot hide a database: only identities may be absent', async () => {
+  test('a missing database fails verification: only identities may be absent', async () => {
     await sealAt(1);
     const asDatabase = { ...toyProtocol.roles, identities: { kind: 'database', holds: '', required: false } } as const;
     const lookupProtocol = () => ({ ...toyProtocol, roles: asDatabase });
@@ -61,7 +61,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(report.sets[0]?.findings.map(({ code }) => code)).toContain('COMPONENT_MISSING');
   });
 
-  test('names the last one that has them, through any number without', async () => {
+  test('refers to the last backup with identities, however many lack them', async () => {
     await sealAt(1, { ...healthy, ...whole });
     await sealAt(2);
     await sealAt(3);

@@ -72,7 +72,7 @@ describe('retention of a node', () => {
     expect(await isKeptOn(373)).toBe(false);
   });
 
-  test('lets go of a hold that was released, also during a long pause', async () => {
+  test('a released hold no longer protects its backup, even after a long pause', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     for (const until of [at(10, 0), at(9, 0)])
       await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until }, ports(vault));

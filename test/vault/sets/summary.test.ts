@@ -70,7 +70,7 @@ test.each<[string, (vault: CountingVault) => Promise<unknown>]>([
   expect(await large.count(() => work(large))).toBeLessThanOrEqual(1.5 * (await small.count(() => work(small))));
 });
 
-test('the newest attempts are found without listing all, also one with a name and one from the future', async () => {
+test('the newest runs are found without a full listing, including a named and a future-dated one', async () => {
   const vault = large.copy();
   const ports = { vault, clock: { now: () => NOW }, isHolderGone: () => false };
   for (const slot of [toSlot(addHours(1000)), 'by-hand']) await claimSlotLease(ports, SETS, 'test', { node, slot });
@@ -115,7 +115,7 @@ describe('a summary is ignored', () => {
     expect(await readRetentionSummary(vault, node)).toBeUndefined();
   });
 
-  test('by retention in a copy of the vault, which may still have the deleted files', async () => {
+  test('retention ignores the summary in a copied vault, which may still have the deleted files', async () => {
     const vault = Object.assign(small.copy(), { url: 'memory:copy' });
     const [artifact] = (await readManifest(vault, node, 5))?.value.components[0]?.artifacts ?? [];
     vault.overwrite(artifact?.key ?? '', Buffer.alloc(artifact?.size ?? 0));
@@ -135,7 +135,7 @@ describe('after a summary', () => {
     ]);
   });
 
-  test('a hold lasts through the next one, which also sweeps an old failed run', async () => {
+  test('a hold survives the next summary, and an old failed run is cleaned up', async () => {
     const vault = large.copy();
     const clock = { now: () => NOW };
     await placeRetentionHold({ node, seq: 398, by: 'a test', until: addHours(300) }, { vault, clock });
@@ -163,14 +163,14 @@ describe('after a summary', () => {
   test.each<[string, (vault: CountingVault) => unknown]>([
     ['missing', (vault) => vault.remove(getManifestKey(node, 5))],
     ['changed', (vault) => vault.overwrite(getManifestKey(node, 5), Buffer.from('{}'))],
-  ])('retention refuses before the next one if an expired manifest is %s', async (_, spoil) => {
+  ])('retention refuses to write the next summary if an expired manifest is %s', async (_, spoil) => {
     const vault = small.copy();
     await spoil(vault);
     await sealBackups({ vault, keys, node }, [addHours(180)]);
     await expect(retain(vault, addHours(180))).rejects.toThrow(RetentionRefused);
   });
 
-  test('a restore refuses a backup that does not cite the expired one before it', async () => {
+  test('a restore refuses a backup whose link to the expired one before it is broken', async () => {
     const vault = small.copy();
     const before = await readManifest(vault, node, 37);
     vault.overwrite(getManifestKey(node, 37), toCanonicalBytes({ ...before?.value, spreadSeconds: 1 }));
@@ -189,7 +189,7 @@ describe('after a summary', () => {
     await expect(choose(small, 'node-1/5')).rejects.toThrow('retention has removed its files');
   });
 
-  test('nodes are still compared by the expired backups between which a position fell', async () => {
+  test('a network plan still considers the expired backups on both sides of a rollback', async () => {
     const options = { vault: small, ...trusted, accept: [], now: NOW };
     const sets = (await readStoredSets(new Set([node]), options, undefined)).get(node);
     expect(sets?.map(({ candidate }) => candidate.seq)).toEqual([9, 10, 38, 39, 40]);

@@ -54,7 +54,7 @@ describe('verify --deep', () => {
     expect((await proveWith(vault, lookupProtocol)).status).toBe('violated');
   });
 
-  test('reads again without touching what is stored', async () => {
+  test('a deep check can be repeated with the same result', async () => {
     const vault = await oneSet();
     expect((await proveWith(vault, () => knowing)).status).toBe('proven');
     expect((await proveWith(vault, () => knowing)).status).toBe('proven');

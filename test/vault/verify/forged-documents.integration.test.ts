@@ -322,7 +322,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(codes(report)).toEqual([]);
   });
 
-  test('shows from which manifest on a validator is left out, which may be right', async () => {
+  test('reports from which manifest on a validator is left out, without failing', async () => {
     const vault = await changed(
       saying<ChainAgreement>(
         agreement,

@@ -92,7 +92,7 @@ describe('the history of a chain', () => {
     expect(codes(await prove(vault, { expectHead: heads[0]?.sha256 }))).toContain('HEAD_MISSING');
   });
 
-  test('with evidence of fewer validators than had to agree is violated', async () => {
+  test('a run confirmed by fewer validators than required fails verification', async () => {
     const thin = await createHistoryFixture(4, { rule: 2 });
     await thin.run('one');
     const { vault, keys } = thin;
@@ -121,7 +121,7 @@ describe('the history of a chain', () => {
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
 
-  test('has its blocks read in the order in which their records were last added', async () => {
+  test('blocks are read in the order in which their files were last added', async () => {
     const middle = await record('two-block-4-7');
     const last = await record('two-block-8-11');
     const left = await record('one-block-4-7');

@@ -35,7 +35,7 @@ test.each<[string, Partial<VerifyOptions>, string[]]>([
   ['--quick', { newest: true, depth: 'structure' }, ['SETS', 'BYTES']],
   ['--no-chain-files', { chainFiles: false }, ['CHAIN_FILES']],
   ['one backup', { sets: ['toy-1/1'] }, ['SETS', 'HISTORIES']],
-])('verify says what it leaves out: %s', async (_, more, skipped) => {
+])('verify lists what it skipped: %s', async (_, more, skipped) => {
   expect((await limits(more)).skipped).toEqual(skipped);
 });
 

@@ -314,7 +314,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'status')).toMatchObject({ code: 'IN_STEP' });
   });
 
-  test('forgets a clean stop with the next change', async () => {
+  test('a write after a clean stop makes the restore warn that it cannot know how the node ended', async () => {
     await old.report({ version: NEWEST, isStopped: true });
     expect(await on('old', 'status')).toMatchObject({ isStopped: true });
     await old.append(addsChannel(NEWEST + 1));
@@ -357,7 +357,7 @@ describe('lightning records', () => {
 });
 
 describe('lightning snapshot', () => {
-  test('gives the replica the database of the stopped node, after changes without the plugin', async () => {
+  test('uploads a stopped node’s database to the replica after it was changed without the plugin', async () => {
     await setUp('new');
     await on('new', 'restore');
     await old.close();

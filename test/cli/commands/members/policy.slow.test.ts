@@ -269,7 +269,7 @@ describe('the Terraform module', () => {
     );
   });
 
-  test.each([[[]], [ALL]])('has a name of any other kind where it is given, with %j', async (args) => {
+  test.each([[[]], [ALL]])('uses the given bucket name with %j', async (args) => {
     const { stdout } = await cli('--for', 'terraform', '--member', 'bank-a', ...args);
     const attributes = parseTerraformModule(stdout).blocks['resource.aws_s3_bucket.ledgerhold']?.attributes;
     expect(attributes).toMatchObject({ bucket: 'bank-a-ledger' });

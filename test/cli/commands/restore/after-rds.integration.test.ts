@@ -229,7 +229,7 @@ describe('during a restore of several nodes', () => {
     await expect(network.backUp('sync')).rejects.toMatchObject(unfinished);
   });
 
-  test('a plan that was copied without network.json stops its own node, and says so', async () => {
+  test('applying one plan without its network.json blocks only that node’s backups, and says so', async () => {
     await using network = await planLoss();
     await copyFile(join(network.folder, 'lost/sync-1.json'), join(network.folder, 'alone.json'));
     const { stderr } = await network.cli('restore', 'apply', 'alone.json', '--fenced');

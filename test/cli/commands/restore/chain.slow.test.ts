@@ -118,7 +118,7 @@ describe('restore plan of a chain', () => {
     expect(existsSync(join(folder, 'clique'))).toBe(false);
   });
 
-  test('writes the genesis that GoQuorum needs for legacy IBFT beside the plan, and names it', async () => {
+  test('the plan for a legacy IBFT chain comes with the converted genesis file that GoQuorum needs', async () => {
     await writeFile(join(folder, 'ibft.json'), '{"config":{"chainId":1,"istanbul":{"epoch":50,"policy":0}}}');
     const args = [
       'restore',

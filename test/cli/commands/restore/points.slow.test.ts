@@ -74,7 +74,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
     await toy.stop();
   });
 
-  test('a sequencer’s standby is compared with members in RDS, or the config lacks their addresses', async () => {
+  test('failover compares a sequencer’s standby with members in RDS, or asks for their addresses', async () => {
     standby = await startStandby(toy.server('sequencer'), 'site_b');
     const file = join(network.folder, 'ledgerhold.yaml');
     const before = await readFile(file, 'utf8');

@@ -223,7 +223,7 @@ describe('other nodes and copies', () => {
     expect((await plan()).saved).toEqual(saved);
   });
 
-  test('after a kill or damage, the next plan saves the blocks again', async () => {
+  test('a new plan saves a surviving node’s blocks again if the earlier file is damaged', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     const url = await startNode({ blocks });
     const { file = '' } = (await plan('--survivor', url)).saved ?? {};
@@ -245,7 +245,7 @@ describe('other nodes and copies', () => {
     }
   });
 
-  test('the blocks of another branch are saved from the fork on, and are never offered for import', async () => {
+  test('a surviving node’s blocks on another fork are saved, but never offered for import', async () => {
     const { blocks } = await extendChain(chain, 4, buildBranch(9, 2));
     const { survivors, saved } = await plan('--survivor', await startNode({ blocks }));
     const [, file = ''] = /saved in (.*)/.exec(survivors?.[0]?.text ?? '') ?? [];
@@ -284,7 +284,7 @@ describe('other nodes and copies', () => {
     expect(await apply(['--dry-run', '--accept', 'other-branch'])).toMatchObject({ exit: 0 });
   });
 
-  test('two survivors that have split after the backup are a conflict', async () => {
+  test('two surviving nodes that forked after the backup are reported as a conflict', async () => {
     const longer = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
     const shorter = await startNode(await extendChain(chain, 10, buildBranch(3, 3)));
     const { conflicts } = await plan('--survivor', shorter, longer);
@@ -293,7 +293,7 @@ describe('other nodes and copies', () => {
     ]);
   });
 
-  test('a split stops apply also if only its shorter branch is in the config', async () => {
+  test('a fork stops the restore even if only its shorter branch is in the config', async () => {
     await configure(await startNode(await extendChain(chain, 10, buildBranch(3, 3))));
     await plan('--survivor', await startNode(await extendChain(chain, 10, buildBranch(6, 2))));
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('their block 12 differs') });

@@ -207,7 +207,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     expect(await json('rotation', 'status')).toMatchObject({ exit: 0, code: 'SAFE_TO_REVOKE' });
   });
 
-  test('warns of a key that an earlier rotation has seen', async () => {
+  test('warns if the key was already there at an earlier rotation', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({ exit: 0 });
     ahead += 5_000;

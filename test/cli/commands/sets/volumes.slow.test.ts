@@ -84,7 +84,7 @@ nodes:
   test.each([
     ['fsync', { ...CRASH_SAFE_SETTINGS, fsync: 'off' }],
     ['full_page_writes', { ...CRASH_SAFE_SETTINGS, full_page_writes: 'off' }],
-  ])('is refused before the writers stop if its server has %s off', async (name, settings) => {
+  ])('a volume backup is refused before the writers stop if PostgreSQL has %s off', async (name, settings) => {
     const other = await startThrowawayPostgres({ settings });
     const participant = { PARTICIPANT: other.url('postgres') };
     const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), ...participant } });

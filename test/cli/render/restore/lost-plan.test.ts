@@ -33,7 +33,7 @@ const plan = NetworkPlan.parse({
 test.each([
   ['the plan', formatNetworkPlan(plan, 'plans', new Date(at))],
   ['its page', formatNetworkRunbook(plan)],
-])('%s has every approval before its restore', (_, lines) => {
+])('%s lists each approval command before its restore command', (_, lines) => {
   for (const { approve = '', apply } of plan.restores) {
     const [first, then] = [approve, apply].map((run) => lines.findIndex((line) => line.trim() === run));
     expect(first).toBeGreaterThan(0);

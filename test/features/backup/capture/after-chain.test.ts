@@ -85,7 +85,7 @@ describe('which blocks a backup of payloads covers', () => {
     ]);
   });
 
-  test('is unknown where the history is not in the vault', async () => {
+  test('the covered blocks are unknown if the chain’s history is not in the vault', async () => {
     const { notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(new MemoryVault(), receipts(notes))).toMatchObject([
       { level: 'unknown', code: 'CHAIN_ABSENT' },

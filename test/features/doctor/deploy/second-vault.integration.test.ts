@@ -31,7 +31,7 @@ async function runCheck(account: string): Promise<string[]> {
 test.each([
   [404, 'ok the name acme-second is free'],
   [403, expect.stringMatching(/^warn acme-second exists, and these credentials may not look at it/)],
-])('an answer of %i', async (status, expected) => {
+])('the second vault’s bucket check handles HTTP %i', async (status, expected) => {
   s3.plan('HeadBucket', { status, code: '' }, 5);
   s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
   expect(await runCheck('222222222222')).toEqual([expected]);

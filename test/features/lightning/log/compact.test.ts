@@ -52,7 +52,7 @@ test.each([0, 1, 2])('foreign keys stay on if the disk fails after %i syncs of a
   expect(rebuilt(here, 'htlcs')).toEqual({ version: 4, rows: 0 });
 });
 
-test('a snapshot has nothing of the next log, also if an attempt on a full disk has left its file', async () => {
+test('a log snapshot contains no later writes, even if a failed attempt left the next log file behind', async () => {
   using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) await add(log, write);

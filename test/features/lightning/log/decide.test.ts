@@ -36,7 +36,7 @@ describe('what a log does with a write', () => {
     expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');
   });
 
-  test('a version from a snapshot is not written again', () => {
+  test('a write that a snapshot already contains is not appended again', () => {
     const snapshot = { version: 7, write: undefined, record: undefined };
     expect(classifyWrite(snapshot, { version: 7, digest: 'new', isPragmaOnly: false })).toBe('older');
     expect(classifyWrite(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');

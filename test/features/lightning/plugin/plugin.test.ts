@@ -107,7 +107,7 @@ describe('the plugin', () => {
     expect(node.log[4]).toBe('the replica answers again: this node continues');
   });
 
-  test('stays while a stopping lightningd has other plugins, and reports the stop when it is the last', async () => {
+  test('waits for a stopping lightningd’s other plugins to exit, and then reports a clean stop', async () => {
     await node.start();
     await node.change(SCHEMA);
     node.shutDown();

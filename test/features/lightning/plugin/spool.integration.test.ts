@@ -180,7 +180,7 @@ describe('a node that may run without its replica', () => {
     node.kill();
   });
 
-  test('is stopped at its start if the vault has a newer database than it and the replica', async () => {
+  test('a node is stopped at its start if the vault has a newer database than both node and replica', async () => {
     node.kill();
     writeVaultVersion(join(replica.folder, 'alice'), 9);
     await node.start();

@@ -63,7 +63,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('may try again after a snapshot that could not be stored, and nothing older is restored meanwhile', async () => {
+  test('a failed snapshot upload can be retried, and no older state is restored meanwhile', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);

@@ -95,7 +95,7 @@ describe('a replica', () => {
     await (await replica.connect({ node: 'bob' })).append(write(1));
   });
 
-  test('gives no lease to an older restore, which does not know that the node may have a spool', async () => {
+  test('refuses a restore by an older client, which would ignore the node’s spool', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {

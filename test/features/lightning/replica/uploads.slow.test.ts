@@ -84,7 +84,7 @@ describe('a database uploaded to a replica', () => {
   });
 
   (RECORDINGS === undefined ? test.skip : test)(
-    'is refused after the kill of a real lightningd (LEDGERHOLD_FIXTURES)',
+    'a real lightningd’s database is refused if a kill lost its last write (LEDGERHOLD_FIXTURES)',
     async () => {
       await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();
@@ -100,7 +100,7 @@ describe('a database uploaded to a replica', () => {
     },
   );
 
-  test('is refused if it has the newest version, but is an old file with the journal of a newer one', async () => {
+  test('an old database file with a newer journal is refused, even with the newest version number', async () => {
     const count = NEWEST - 1;
     await using here = await withWrites(count);
     const file = mixed(NEWEST - 1);

@@ -107,7 +107,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  test('leaves the old node its lease if the replica could not rebuild the database', async () => {
+  test('the old node is not locked out if the replica cannot rebuild the database', async () => {
     const takeOver = async () => {
       throw new Error('the old node cannot go on now');
     };

@@ -130,8 +130,8 @@ describe('a vault beside a replica', () => {
   });
 });
 
-describe('old records to read', () => {
-  test('have no table that lightningd knows', () => {
+describe('an old state exported for reading', () => {
+  test('its tables are renamed so that lightningd cannot run on it', () => {
     const file = join(folder, 'readable.sqlite3');
     const database = new DatabaseSync(file);
     database.exec('CREATE TABLE vars (a); CREATE TABLE channels (id INTEGER PRIMARY KEY)');

@@ -47,18 +47,21 @@ test.each([
   [9, true],
   [10, true],
   [11, false],
-])('the history up to run %i has the records of that time; earlier branch: %s', async (seq, isEarlierBranch) => {
-  const expected = await readHistory(original, node, seq);
-  expect(await read(original, seq)).toEqual({
-    head: expected.head,
-    records: getCanonicalRecords(expected),
-    doubts: [],
-  });
-  for (const selector of [`${seq}`, `${expected.head?.value.slot}`])
-    expect(await resolveChainManifestSelector(original, selector, node)).toEqual({ node, seq, isEarlierBranch });
-});
+])(
+  'reading the history as of run %i gives the records of that time (abandoned branch: %s)',
+  async (seq, isEarlierBranch) => {
+    const expected = await readHistory(original, node, seq);
+    expect(await read(original, seq)).toEqual({
+      head: expected.head,
+      records: getCanonicalRecords(expected),
+      doubts: [],
+    });
+    for (const selector of [`${seq}`, `${expected.head?.value.slot}`])
+      expect(await resolveChainManifestSelector(original, selector, node)).toEqual({ node, seq, isEarlierBranch });
+  },
+);
 
-test('damage in a later run refuses an earlier one too', async () => {
+test('a damaged later manifest also blocks restoring an earlier run', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 10), Buffer.from('{}'));
   await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);

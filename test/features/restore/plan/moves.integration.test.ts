@@ -81,7 +81,7 @@ test.each([
   expect(await endOfRun(network)).toBe('SourceReplaced');
 });
 
-test('after a failover, runs refuse the old primary in any spelling, until a failover comes back to it', async () => {
+test('after a failover, backups refuse the old primary in any spelling, until a failover back to it', async () => {
   await using network = await deployNetwork(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
   const { ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {

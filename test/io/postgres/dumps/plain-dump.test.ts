@@ -135,7 +135,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     expect(facts).toEqual({ block: [{ schema: 'app', status: 'rows', rows: [{ number: '7' }] }] });
   });
 
-  test('has no generated columns', async () => {
+  test('generated columns are reported as missing from the dump', async () => {
     const { facts } = await read(HEAD + COPY + TAIL, [{ table: 'Box "1', columns: ['twice'] }]);
     expect(facts).toEqual({ 'Box "1': [{ schema: 'app', status: 'no-such-column', column: 'twice' }] });
   });

@@ -100,7 +100,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     },
   );
 
-  test('passes a restore test if only the temporary server’s roles are in the way', async () => {
+  test('passes a restore test if only the temporary server’s roles cause the refusal', async () => {
     const dump = await dumpNewDatabase(
       'roles',
       `CREATE ROLE reader; CREATE TABLE box (name text); CREATE POLICY own ON box TO reader USING (true);
@@ -109,7 +109,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await drill('roles', dump)).toContain('its owner cannot create INDEX');
   });
 
-  test('is incomplete without a view that the server does not understand, and leaves out a key’s foreign keys', async () => {
+  test('a refused view makes the restore incomplete, and a refused key also omits its foreign keys', async () => {
     const dump = await dumpNewDatabase(
       'newer',
       'CREATE TABLE box (id int PRIMARY KEY, next int REFERENCES box); CREATE VIEW seen AS TABLE box',
@@ -139,7 +139,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('columns_copy', 'TABLE box')).toEqual(['7']);
   });
 
-  test('gets an extension that needs the database’s real name, and its rows, in a retry under that name', async () => {
+  test('an extension that needs the database’s real name is restored, with its rows, after the rename', async () => {
     const dump = await dumpNewDatabase(
       'named',
       'CREATE EXTENSION citext; CREATE TABLE box AS SELECT 7 id; CREATE TABLE job AS SELECT 8 id',

@@ -53,7 +53,7 @@ describe('an archive of pgBackRest', () => {
     const abandoned = { '1:1': [], '1:2': [at(20)], '1:3': [at(30)], '1:4': [], '1:5': [at(50)] };
     const files = { '00000002.history': '1\t0/300100\tbefore 2026-01-01\n' };
 
-    test('follows the new timeline, from no backup of the abandoned one', async () => {
+    test('recovery follows the new timeline, and uses no base backup from the abandoned one', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:4': [at(70)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(70) }]);
       expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
@@ -64,7 +64,7 @@ describe('an archive of pgBackRest', () => {
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);
     });
 
-    test('follows the old timeline again once that has a base backup from after the new one’s last file', async () => {
+    test('recovery returns to the old timeline once that has the newest base backup', async () => {
       const segments = { ...abandoned, '1:6': [], '2:3': [at(60)] };
       const archive = await read({ backups: [...backups, backup('1:6', 90)], files, segments, storedAt: at(61) });
       expect(archive).toMatchObject({ timeline: 1, newest: formatSegmentName('1:6'), to: at(91) });

@@ -87,7 +87,7 @@ describe('an archive with a record that era1 and ere do not have', () => {
     await expect(verified).rejects.toThrow(text);
   });
 
-  test('in the place of one that they have is damaged', async () => {
+  test('an unknown record type in place of a known one is damage', async () => {
     for (const part of ['.era1', '1a7580dc']) {
       const { name, bytes } = archive(part);
       for (const at of heads(bytes).slice(1)) {

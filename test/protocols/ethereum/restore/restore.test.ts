@@ -107,7 +107,7 @@ describe('the genesis to import with', () => {
         transitions: [{ block: 9, algorithm: 'qbft' }],
       },
     ],
-  ])('says of an old network %s where GoQuorum reads it', (_, istanbul, engine) => {
+  ])('an old network’s %s is moved to where GoQuorum reads it', (_, istanbul, engine) => {
     expect(convertLegacyIstanbulGenesisForImport({ config: { ...config, istanbul } })).toEqual({
       changed: true,
       genesis: { config: { ...config, ...engine } },

@@ -147,7 +147,7 @@ describe('votes', () => {
     expect(spans.length).toBeLessThan(8);
   });
 
-  test('count again in Clique after they have let older votes for the opposite take effect', async () => {
+  test('repeated Clique votes count again after older opposite votes have taken effect', async () => {
     const [add, drop] = [true, false].map((isAdd) => (on?: Member) => ({ on, add: isAdd }));
     const blocks = [
       ...[a, b].map((proposer) => ({ proposer, vote: add?.(e) })),
@@ -175,7 +175,7 @@ describe('votes', () => {
     ]);
   });
 
-  test('count in Besu when they repeat one that the first block of an epoch has lost', async () => {
+  test('in Besu, a vote that an epoch change discarded counts when it is repeated', async () => {
     const voting = [a, a, b, c].map((proposer) => ({ proposer, vote: { on: e, add: true } }));
     const blocks = [{}, {}, {}, {}, ...voting, { validators: [...four, e] }] as Partial<SealedBlock>[];
     expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
@@ -325,7 +325,7 @@ describe('memory for signature checks', () => {
     expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is not a validator` }]);
   });
 
-  test('shows the shortest wait of a Clique signer, also between longer ones', async () => {
+  test('reports a Clique signer that signed again too soon', async () => {
     const blocks = [a, b, c, d, a, b, a, c, d, b, a].map((proposer) => ({ proposer: proposer as Member }));
     expect((await prove('clique', blocks)).problems).toMatchObject([
       { block: 7, text: `${a?.name} sealed block 5 and may seal again 3 blocks later` },
@@ -374,7 +374,7 @@ describe('validators that are not listed in headers', () => {
     ]);
   });
 
-  test('of later blocks follow only from a trusted last hash', async () => {
+  test('validators of a file that starts mid-chain are known only with a trusted last hash', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
     const later = Buffer.concat((await buildSealedChain(Array.from({ length: 6 }, () => block))).slice(3));
     expect((await verifySealedChain(later, { config: { qbft: {} } })).problems).toMatchObject([

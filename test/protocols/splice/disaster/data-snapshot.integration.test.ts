@@ -149,7 +149,7 @@ describe('splice data-snapshot', () => {
     expect(lines.match(/migrating: true/g)).toHaveLength(1);
   });
 
-  test('says when the participant was behind, or that it does not know', async () => {
+  test('warns if the participant had not reached the requested time', async () => {
     await using validator = await startSpliceValidator();
     const behind = await verb.run(nodeAt(validator), fixture.ports({ at: AT }, receivedUpTo('2026-12-23T19:00:00Z')));
     expect(behind.data['health']).toMatchObject({ status: 'behind' });
@@ -169,7 +169,7 @@ describe('splice data-snapshot', () => {
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
-  test('says at both commands that the state is of another time', async () => {
+  test('taking and placing a snapshot both warn if it is not of the confirmed time', async () => {
     await using validator = await startSpliceValidator();
     const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
     const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
@@ -230,7 +230,7 @@ describe('splice data-snapshot', () => {
     ['gone', 'SnapshotsEnded', '0.6.2'],
     ['gone', 'SnapshotsEnded', '0.10.1'],
     ['gone', 'SnapshotNotServed', '0.6.1'],
-  ] as const)('%s is final: %s of Splice %s', async (refusal, name, version) => {
+  ] as const)('%s is not retried: %s of Splice %s', async (refusal, name, version) => {
     await using validator = await startSpliceValidator({ version, refuses: [refusal] });
     const { result, pauses } = await outcome(validator);
     expect(result).toMatchObject({ name });

@@ -87,13 +87,13 @@ describe('splice recover', () => {
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
-  test('leaves a blank for the migration id that start.sh demands, if nothing says it', async () => {
+  test('prints a placeholder for the migration id if it is unknown', async () => {
     const { text } = await recover.run(nodeWith(compose()), fixture.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
-  test('adds no migration id to a whole command without one, which would name another database', async () => {
+  test('adds no migration id to a complete start command, since that would select another database', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
     const { text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
@@ -143,11 +143,14 @@ describe('splice recover', () => {
       ['-p old', ['acme-1'], {}, 'the party hint is old from the start command in the config, but acme-1 in'],
       ['-p old', ['old'], { partyHint: 'acme-1' }, 'the party hint is acme-1 as given, but old in'],
       ['-p acme-$N', ['acme-1'], {}, 'reading the party hint'],
-    ])('comes after the config’s %s in the command', async (option, hints, options, warning) => {
-      const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
-      expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
-      expect(fixture.messages.at(-1)).toContain(warning);
-    });
+    ])(
+      'the party hint is added after the config’s %s in the start command',
+      async (option, hints, options, warning) => {
+        const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
+        expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
+        expect(fixture.messages.at(-1)).toContain(warning);
+      },
+    );
   });
 
   test('warns against restoring a backup of the old participant, but not of the new one', async () => {
