@@ -93,7 +93,9 @@ export function createObjectStore(
     } catch (error) {
       signal.throwIfAborted();
       if ((await stat(key)) === undefined) throw error;
-      return (await call((sdk) => sdk.readWriteId(folder + key))) === writeId;
+      if ((await call((sdk) => sdk.readWriteId(folder + key))) === writeId) return true;
+      if (isConflict((error as Error).cause)) return false;
+      throw error;
     }
   }
   const vault: Vault = {
@@ -148,6 +150,12 @@ export function createObjectStore(
   };
   // Both clouds drop unfinished uploads after a week.
   return { vault, janitor: { remove, sweepUnfinished: async () => 0 }, probe: (retest) => probeVault(vault, retest) };
+}
+
+/** Whether the store refused because the key is taken, and not, for example, because we may only read. */
+function isConflict(sdkError: unknown): boolean {
+  const { status, statusCode, code } = (sdkError ?? {}) as Record<string, unknown>;
+  return [status, statusCode, code].some((each) => each === 409 || each === 412);
 }
 
 const TEST_KEY = 'canary/vault/upload.txt';
