@@ -136,7 +136,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     rmSync(join(folder, 'lib/wrong.ts'));
   });
 
-  test('is synthesized by `cdk synth --strict`, with every Lambda’s code and what the app itself gives', () => {
+  test('`cdk synth --strict` succeeds, with every Lambda’s code and the app’s own resources', () => {
     run(process.execPath, [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts']);
     const ofType = (type: string) => template().filter(({ Type }) => Type === type);
     expect(ofType('AWS::Scheduler::Schedule').map(({ Properties }) => Properties.ScheduleExpression)).toContain(

@@ -21,7 +21,7 @@ describe('readSecretValue', () => {
     expect(await readSecretValue('db', client)).toBe('postgres://u:p@h/d');
   });
 
-  test('names the secret and the cause when it cannot be read, or holds no text', async () => {
+  test('reports the secret and the cause if it is unreadable or has no text', async () => {
     const gone = new ResourceNotFoundException({ message: 'no', $metadata: {} });
     mock.on(GetSecretValueCommand, { SecretId: 'gone' }).rejects(gone);
     await expect(readSecretValue('gone', client)).rejects.toThrow(SecretUnavailable);

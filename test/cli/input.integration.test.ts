@@ -23,7 +23,7 @@ const verify = (key = 'public-key.pem', depth = '--quick') =>
 describe('a public key', () => {
   const readKey = () => readFileSync(at('public-key.pem'), 'utf8');
 
-  test('is found behind another one in its file', async () => {
+  test('is found even as the second key in its file', async () => {
     const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     const other = publicKey.export({ type: 'spki', format: 'pem' }).toString();
     writeFileSync(at('keys.pem'), `# old\n${other}\n# new\n${readKey()}`);
@@ -78,7 +78,7 @@ test.each([
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(message) });
 });
 
-test('restore plan refuses a genesis of the config that is missing, but not one for another machine', async () => {
+test('restore plan refuses a missing genesis file, unless the plan is for another machine', async () => {
   const rpc = { rpc: 'http://127.0.0.1:9' };
   const node = {
     name: 'consortium',

@@ -71,7 +71,7 @@ test('a config without `aws` has problems only when it is deployed', () => {
   expect(findAwsProblems(config, { isDeploying: true })[0]?.remedy).toContain('`vpc: {');
 });
 
-test('a default retention of a few hours is a warning, and a chosen one is not', () => {
+test('a default retention of only a few hours gives a warning, and an explicit one does not', () => {
   const nodes = Array.from({ length: 10 }, (_, n) => canton(`n-${n}`));
   expect(findAwsProblems(parse(nodes))).toMatchObject([
     { severity: 'warn', subject: 'acme', message: expect.stringContaining('keeps at most 8 hours') },
@@ -92,7 +92,7 @@ describe('copies in the second vault', () => {
     ]);
   });
 
-  test('fill the quota without a retention, and the warning proposes one', () => {
+  test('without a retention they would fill the quota, and the warning proposes one', () => {
     expect(findAwsProblems(withSecond(other))).toMatchObject([
       {
         message: expect.stringMatching(/^from day 9 on/),
@@ -106,7 +106,7 @@ describe('copies in the second vault', () => {
     expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
   });
 
-  test('have no retention of their own where nothing would apply it', () => {
+  test('a retention for copies is refused where nothing would apply it', () => {
     expect(() => withSecond({ endpoint: 'https://s3.example.com' }, keep)).toThrow(
       'only a folder, or a bucket that `cdk` deploys',
     );
@@ -131,7 +131,7 @@ describe('subnets in another order', () => {
   });
 });
 
-test('a deployment that notifies nobody is warned about, also if only `serve` has receivers', () => {
+test('a deployment that notifies nobody gets a warning, even if `serve` has receivers', () => {
   const warn = (notify?: object) => summarize(parse([canton('a')], { aws, notify }), { isDeploying: true });
   expect(warn()).toEqual(['warn notifies-nobody acme']);
   expect(warn({ slack: { url: 'https://chat.example.com/hook' } })).toEqual(['warn notifies-nobody acme']);

@@ -4,7 +4,7 @@ import { type ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
 
-test('a deployment needs no vault, signing and encryption; the command line names each as missing', () => {
+test('a deployment needs no vault, signing or encryption settings, but the command line reports each as missing', () => {
   const text = `network: acme\n${NODE}\n`;
   expect(parseConfigForCdkDeploy('ledgerhold.yaml', text)).toMatchObject({ network: 'acme' });
   const problems = (): readonly string[] => {

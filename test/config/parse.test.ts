@@ -37,7 +37,7 @@ describe('parseConfig', () => {
     expect(timeZone).toBe('UTC');
   });
 
-  test('accepts what the nodes and members of later versions need', () => {
+  test('accepts settings for the nodes and members of later versions', () => {
     const text = `
 network: acme-prod
 vault: { s3: { bucket: acme-backups, prefix: ledgers, region: eu-central-1, account: '111111111111' } }
@@ -126,7 +126,7 @@ describe('a config that is not valid', () => {
     });
   });
 
-  test('a network with the Region in its names must fit into names of roles', () => {
+  test('a network name with its Region must fit into IAM role names', () => {
     const aws = "aws: { account: '111111111111', region: eu-central-1, regionInNames: true }";
     const named = (length: number) => `${splice.replace(/^network: .*$/m, `network: ${'n'.repeat(length)}`)}\n${aws}\n`;
     expect(parseConfig('ledgerhold.yaml', named(28)).network).toHaveLength(28);
@@ -158,13 +158,13 @@ describe('a config that is not valid', () => {
     ).toContain('no component is the participant');
   });
 
-  test('is refused when two components are one database', () => {
+  test('is refused when two components point to the same database', () => {
     const [problem] = problemsOf(changed(splice, 'localhost/participant', 'localhost/validator'));
     expect(problem).toMatchObject({ path: 'nodes[0].components.participant' });
     expect(problem?.message).toContain('the same database');
   });
 
-  test('is refused when two nodes have one name', () => {
+  test('is refused when two nodes have the same name', () => {
     const node = splice.slice(splice.indexOf('  - name: validator-1'), splice.indexOf('# Kept:'));
     const [problem] = problemsOf(changed(splice, '# Kept:', `${node}\n# Kept:`));
     expect(problem).toMatchObject({ path: 'nodes[1].name', message: 'another node has this name' });

@@ -17,7 +17,7 @@ describe('readSecret', () => {
     expect(await readSecret({ secretsManager: 'arn:x' }, sources())).toBe('from arn:x');
   });
 
-  test('names what is missing or empty', async () => {
+  test('reports a missing or empty secret', async () => {
     await expect(readSecret({ env: 'UNSET' }, sources())).rejects.toThrow(SecretMissing);
     await expect(readSecret({ env: 'EMPTY' }, sources())).rejects.toThrow('EMPTY is empty');
     await expect(readSecret({ file: './x' }, sources({ readFile: async () => '\n' }))).rejects.toThrow('./x is empty');

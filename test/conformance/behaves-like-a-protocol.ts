@@ -77,7 +77,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const { counter } of sides) expect(has).toContain(counter);
     });
 
-    test.each(sampled)('a good database of a %s is not taken for one of another role', (role, facts) => {
+    test.each(sampled)('a good %s database is not mistaken for another role', (role, facts) => {
       for (const other of declared.filter((each) => each !== role)) {
         expect(protocol.positions.read(other, facts).status).not.toBe('known');
       }

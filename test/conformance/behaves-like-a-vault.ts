@@ -161,7 +161,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(await collectKeys(the().list(key))).toEqual([]);
   });
 
-  test('a write whose signal has aborted before it begins takes nothing from its source', async () => {
+  test('an already aborted write reads nothing from its source', async () => {
     const signal = AbortSignal.abort(new Error('too late'));
     let asked = false;
     async function* source(): AsyncGenerator<Uint8Array> {
@@ -189,7 +189,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
 }
 
 function testReads(the: () => Vault): void {
-  test('what is not there is undefined to get and stat, and NoSuchKey to read', async () => {
+  test('a missing key gives undefined from get and stat, and NoSuchKey from read', async () => {
     await the().putOnce('absent/folder/x', toBytes('x'));
     for (const key of ['absent/nothing', 'absent/folder', 'absent/folder/x/y', 'absent/folde', 'absent/nowhere/x']) {
       expect(await the().get(key)).toBeUndefined();
@@ -223,12 +223,12 @@ function testReads(the: () => Vault): void {
     [-1, 3],
     [0.5, 3],
     [0, Number.NaN],
-  ])('bytes %f to %f are no range', async (start, end) => {
+  ])('bytes %f to %f are refused as an invalid range', async (start, end) => {
     await the().putOnce('range/none', toBytes('0123456789'));
     await expect(collectBytes(the().read('range/none', { start, end }))).rejects.toBeInstanceOf(RangeError);
   });
 
-  test('a range of an absent object is NoSuchKey, of an empty one nothing', async () => {
+  test('a range of a missing object is NoSuchKey, and of an empty one is empty', async () => {
     await the().putOnce('range/empty', new Uint8Array());
     expect(await collectBytes(the().read('range/empty', { start: 0, end: 5 }))).toHaveLength(0);
     await expect(collectBytes(the().read('range/absent', { start: 0, end: 5 }))).rejects.toBeInstanceOf(NoSuchKey);
@@ -259,7 +259,7 @@ function testReads(the: () => Vault): void {
     }
   });
 
-  test('get gives at most its limit, and 4 MiB without one', async () => {
+  test('get returns at most its limit, by default 4 MiB', async () => {
     await the().writeOnce('limit/4', streamChunks(generateNoise(4 * MEGABYTE)));
     await the().writeOnce('limit/more', streamChunks(generateNoise(4 * MEGABYTE + 1)));
     expect(await the().get('limit/4')).toHaveLength(4 * MEGABYTE);

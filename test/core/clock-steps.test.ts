@@ -48,7 +48,7 @@ describe('after the clock was a year ahead', () => {
     expect(verifyReadBackFollowsPrevious('key', on(inDays(-1)), on(NOW))).toMatchObject([{ code: 'READ_BACK_WRONG' }]);
   });
 
-  test('a delivery is retried, but the longest ordinary backoff still holds', () => {
+  test('a delivery is retried, but still waits for the longest normal backoff', () => {
     expect(isRetryDue(scheduleNextRetry(null, FUTURE), NOW)).toBe(true);
     const longest = scheduleNextRetry({ ...scheduleNextRetry(null, NOW), failures: 20 }, NOW);
     expect(isRetryDue(longest, NOW)).toBe(false);
@@ -75,7 +75,7 @@ describe('retention of backups made on these days', () => {
     expect(listKeptDays([-3, -2, -1, 365, 366, 0], NOW)).toEqual([0, 366, 365, -1, -2]);
   });
 
-  test('keeps all real ones while the clock is behind', () => {
+  test('keeps all real backups while the clock is behind', () => {
     expect(listKeptDays([-3, -2, -1, 0, -900], inDays(-900))).toEqual([-900, 0, -1, -2, -3]);
   });
 });

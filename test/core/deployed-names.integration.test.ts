@@ -185,7 +185,7 @@ test('the longest config names give names that each AWS service accepts', () => 
   expect(buildSnapshotCopyId(longNetwork, 'f'.repeat(64)).length).toBeLessThanOrEqual(63);
 });
 
-test('a name of a config has no two hyphens in a row, which RDS would not take', () => {
+test('a config name may not have two hyphens in a row, which RDS rejects', () => {
   for (const schema of [NetworkName, NodeName, ComponentName]) {
     expect(schema.safeParse('a-b-1').success).toBe(true);
     for (const bad of ['a--b', 'a-', '-a', 'A', 'a_b', '']) expect(schema.safeParse(bad).success).toBe(false);

@@ -39,7 +39,7 @@ describe('a visit', () => {
       expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
   });
 
-  test('finds a history that is shorter, and one that is gone', () => {
+  test('detects a history that has become shorter, or has disappeared', () => {
     const shorter = verifyNoRollbackOrFork(before, 'acme', [trail(seals(4)), sets]);
     expect(shorter).toMatchObject([{ level: 'violation', code: 'HISTORY_ROLLED_BACK' }]);
     expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it ends with 4`);

@@ -97,7 +97,7 @@ nodes:
     await rm(folder, { recursive: true });
   });
 
-  test('is refused a snapshot until it has the rights, a class for its driver, and a claim that a pod mounts', async () => {
+  test('a snapshot is refused until the pod has the permissions, a snapshot class and a mounted claim', async () => {
     await expectRefusal('(Forbidden)');
     await install({ rbac: { snapshots: true } });
     const defineClass = (driver: string) => ({

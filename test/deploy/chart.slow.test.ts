@@ -103,7 +103,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(parseConfig('ledgerhold.yaml', config).nodes).toMatchObject([{ protocol: 'splice' }]);
   });
 
-  test('stops serve during a restore, and gives it no identity', () => {
+  test('stops serve during a restore, and gives serve no decryption key', () => {
     const deployment = findResource(resources, 'Deployment');
     expect(deployment.spec?.replicas).toBe(0);
     expect(JSON.stringify(deployment)).not.toContain('identity');

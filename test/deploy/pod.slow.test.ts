@@ -103,7 +103,7 @@ function defineTests() {
     });
   });
 
-  test('the next pod of serve finds the same state folder', async () => {
+  test('a restarted serve pod finds the same state folder', async () => {
     await serveUntilRestorable();
     expect((await listClaim()).filter((name) => name.startsWith('acme-'))).toHaveLength(1);
   });

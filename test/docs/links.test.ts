@@ -39,7 +39,7 @@ describe('the documents', () => {
     expect(broken.map(({ file, target }) => `${file}: ${target}`)).toEqual([]);
   });
 
-  test('exist wherever code, examples and deployment files name them', () => {
+  test('every doc that code, examples or deployment files mention exists', () => {
     // Not the paths in other projects' addresses, nor in the Ethereum client nimbus-eth2.
     const pattern = /(?<!https?:\S*|nimbus-eth2 `)\b(docs\/[\w/-]+\.md|spec\/[\w./-]*\w)(?:#([\w-]+))?/g;
     const mentions = ['src', 'lib', 'lambdas', 'examples', 'deploy'].flatMap(listFiles).flatMap((file) => {
@@ -58,7 +58,7 @@ describe('the documents', () => {
 });
 
 describe('the manual', () => {
-  test('has every page in its index, and every runbook one link further', () => {
+  test('the index lists every page, and links to the list of runbooks', () => {
     const indexed = ['docs/index.md', ...listLinkedPaths('docs/index.md')];
     const runbooks = ['docs/troubleshooting.md', 'docs/alarms.md']
       .flatMap(listLinkedPaths)
@@ -92,7 +92,7 @@ describe('reading Markdown', () => {
     ]);
   });
 
-  test('names headings as GitHub does', () => {
+  test('derives heading anchors as GitHub does', () => {
     const page = '# Use `wallet.dat`, or [not](a.md)\n## 1. A & b_c\n```sh\n# comment\n```\n## Again\n## Again';
     expect([...listAnchors(page)]).toEqual(['use-walletdat-or-not', '1-a--b_c', 'again', 'again-1']);
   });

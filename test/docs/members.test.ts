@@ -25,7 +25,7 @@ describe('spec/consortium.md', () => {
     expect(adds).toEqual(allowed);
   });
 
-  test('has the statement of the key with its actions', () => {
+  test('documents the KMS key’s policy statement with its actions', () => {
     const { Sid, Action } = buildMemberKeyStatement(access, 'eu-central-1');
     expect(page.replaceAll('\n', ' ')).toContain(
       `\`${Sid}\`, with ${[Action]

@@ -125,7 +125,7 @@ describeWithEmulator('ministack', 'the app, where IAM decides about every call',
     ['StartCapture', 'rds:CreateDBSnapshot'],
     ['PollCapture', 'rds:DescribeDBSnapshots'],
     ['SealManifest', 'kms:Sign'],
-  ])('without one grant a run fails: %s may not %s', async (name, action) => {
+  ])('removing one grant fails a backup: %s may not %s', async (name, action) => {
     const grantAgain = await withholdGrant(iam, name, action);
     try {
       const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });

@@ -50,7 +50,7 @@ describe('age encryption', () => {
     expect((await decrypt(Buffer.concat(kept))).equals(plain)).toBe(true);
   });
 
-  test('any one identity of several recipients opens the file', async () => {
+  test('any one recipient’s key decrypts the file', async () => {
     const sealed = await collect(
       createAgeEncryption([other.recipient, key.recipient]).filter({})(splitIntoChunks(createSampleBytes(99), 10)),
     );
@@ -82,14 +82,14 @@ describe('age encryption', () => {
     expect(() => createAgeEncryption([text])).toThrow(InvalidRecipient);
   });
 
-  test('says of a plugin’s recipient and identity that plugins are not supported', () => {
+  test('plugin recipients and identities are refused as unsupported', () => {
     const yubikey = 'age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t';
     expect(() => createAgeEncryption([yubikey])).toThrow(/the age plugin yubikey, and plugins are not supported/);
     expect(() => createAgeDecryption('AGE-PLUGIN-YUBIKEY-1Q')).toThrow(/plugins are not supported/);
     expect(() => createAgeEncryption(['age1tag1xx'])).toThrow(/is not an age recipient/);
   });
 
-  test('refuses to encrypt to nobody', () => {
+  test('refuses to encrypt without a recipient', () => {
     expect(() => createAgeEncryption([])).toThrow(InvalidRecipient);
   });
 

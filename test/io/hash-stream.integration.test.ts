@@ -26,7 +26,7 @@ describe('a hashed stream', () => {
     },
   );
 
-  test('is not mixed with others, also if there are more streams than threads', async () => {
+  test('streams do not mix, even if there are more streams than threads', async () => {
     const posted = jest.spyOn(Worker.prototype, 'postMessage');
     await Promise.all([0, 1, 2, 3, 4].map((start) => expectDigestAndSameBytes(LARGE.subarray(start))));
     expect(new Set(posted.mock.contexts).size).toBe(2);

@@ -96,7 +96,7 @@ describe('client credentials', () => {
     expect(server.asked).toEqual([]);
   });
 
-  test('give one token until shortly before it expires', async () => {
+  test('a token is reused until shortly before it expires', async () => {
     await using server = await tokenServer(token('one', 300), token('two', 300));
     let at = 1_800_000_000_000;
     const bearer = createTokenProvider(server.auth, API, server.http, () => new Date(at));
@@ -137,7 +137,7 @@ describe('client credentials', () => {
       'NotAToken',
     ],
     ['it redirects', { status: 302, body: '' }, 'RedirectRefused'],
-  ])('end in a named error without a secret if %s', async (_, answer, name) => {
+  ])('fail with a named error, without the secret, if %s', async (_, answer, name) => {
     await using server = await tokenServer(answer);
     const error = await captureRejection(createTokenProvider(server.auth, API, server.http, () => new Date())());
     expect(error.name).toBe(name);
@@ -179,7 +179,7 @@ describe('unsafe auth', () => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
   });
 
-  test('comes with a warning, and client credentials do not', () => {
+  test('unsafe auth gives a warning, and client credentials do not', () => {
     expect(getUnsafeAuthWarning({ unsafe })).toMatch(/anybody can make/);
     expect(getUnsafeAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
   });

@@ -23,6 +23,6 @@ test('work is tried again after each delay, and then fails with its last error',
   expect(await listEvents(4)).toEqual(['pause 1', 'last', 'pause 4', 'failure 3']);
 });
 
-test('an error that is not retryable ends it at once', async () => {
+test('an error that is not retryable is thrown at once', async () => {
   expect(await listEvents(2, false)).toEqual(['failure 1']);
 });

@@ -27,7 +27,7 @@ test('a program is asked to stop, and gets time to save its data', async () => {
   expect(await program.ended).toMatchObject({ status: 3, stderr: 'in order' });
 });
 
-test('a program ends with us, even if we are killed', async () => {
+test('a child program exits with its parent, even if the parent is killed', async () => {
   const seconds = `4711.${process.pid}`;
   const script = `import { startSupervisedProgram } from '${join(import.meta.dirname, '../../src/io/process/supervised-program.ts')}';
     startSupervisedProgram(['sleep', '${seconds}'], { PATH: '/usr/bin:/bin' });

@@ -151,7 +151,7 @@ describe('a bundle', () => {
     ]);
   });
 
-  test('calls S3 with the credentials of its environment, and passes its errors by name', async () => {
+  test('calls S3 with its environment’s credentials, and keeps the errors’ names', async () => {
     const seen: string[] = [];
     const server = createServer(({ headers }, response) => {
       seen.push(`${String(headers.authorization).split('/eu-')[0]} ${String(headers['x-amz-security-token'])}`);

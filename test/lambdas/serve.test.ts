@@ -58,7 +58,7 @@ describe('a step’s Lambda handler', () => {
     expect(given).toEqual([{ FACTOR: '2', PREFIX: '' }]);
   });
 
-  test('names every variable that is missing before the first call', () => {
+  test('reports every missing environment variable before the first call', () => {
     expect(() => serve(double, async (input) => input, Object, {})).toThrow(
       expect.objectContaining({ name: 'EnvironmentIncomplete', message: expect.stringContaining('FACTOR, PREFIX') }),
     );

@@ -47,7 +47,7 @@ describe('a network', () => {
     small?.hasResourceProperties('AWS::S3::Bucket', { Tags: Match.arrayWith(tags) });
   });
 
-  test('has a state machine and keys that are found by their names, and no other fixed name', () => {
+  test('only its state machine and keys have fixed names', () => {
     small?.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: 'ledgerhold-acme_Backup' });
     const named = Object.values<{ Type: string; Properties?: object }>(small?.toJSON().Resources ?? {}).filter(
       ({ Type, Properties = {} }) =>

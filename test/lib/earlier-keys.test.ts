@@ -15,7 +15,7 @@ test('a deployment trusts no earlier key of a config that is read as of a theft'
   expect(loadEarlierKeyFingerprints({ signing, vault }).fingerprints).toEqual([]);
 });
 
-test('an earlier key is a file beside the config, PEM, or a fingerprint', async () => {
+test('an earlier signing key may be given as a file, as PEM text, or as a fingerprint', async () => {
   const one = generateKeys();
   const two = generateKeys();
   const three = generateKeys();

@@ -196,7 +196,7 @@ afterAll(async () => {
   for (const stop of stops.toReversed()) await stop();
 });
 
-test('every function of the app has run to its end', () => {
+test('every Lambda of the app has run to completion', () => {
   const { functions, outcomes, aws } = deployment;
   expect(aws.faults).toEqual([]);
   const failed = functions.filter(({ path }) => outcomes.get(path) !== 'ok');

@@ -35,7 +35,7 @@ test('a component that no Lambda can back up is reported, with a fix', () => {
   ]);
 });
 
-test('an earlier signing key that cannot be read is named, and retention gets the others', () => {
+test('an unreadable earlier signing key is reported, and retention gets the others', () => {
   const fingerprint = 'a'.repeat(64);
   const signing = `signing: { kms: key, earlier: [missing.pem, ${fingerprint}] }\n`;
   expect(warned(signing)).toEqual([expect.stringMatching(/`signing.earlier` is ignored.*missing.pem/)]);

@@ -4,7 +4,7 @@ import { FakeTime } from '../fakes/fake-time.ts';
 
 const NEVER = AbortSignal.any([]);
 
-test('work may take hours while the disk answers', async () => {
+test('work may take hours as long as the disk responds', async () => {
   const time = new FakeTime('2026-11-21T00:00Z');
   const work = () => time.pause(7200).then(() => 'copied');
   const result = withHangingDiskGuard('/slow', NEVER, work, { pause: time.pause, probe: async () => {} });

@@ -47,7 +47,7 @@ describe('createKeyFileSigner', () => {
     expect(await signer.fingerprint()).toBe(computeKeyFingerprint(await signer.publicKeyPem()));
   });
 
-  test('reads what Windows saved as UTF-16', async () => {
+  test('reads a key file that Windows saved as UTF-16', async () => {
     const publicKey = await generateSigningKeyFile(path);
     writeFileSync(path, Buffer.from(`\ufeff${readFileSync(path, 'utf8')}`, 'utf16le'));
     expect(await (await createKeyFileSigner(path)).publicKeyPem()).toBe(publicKey);
@@ -95,7 +95,7 @@ const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 const withOpenssl = hasOpenssl ? describe : describe.skip;
 
 withOpenssl(`openssl alone${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => {
-  test('checks what was signed', async () => {
+  test('its signatures verify', async () => {
     const publicKey = await generateSigningKeyFile(path);
     const file = (name: string, content: string | Uint8Array) => {
       writeFileSync(join(folder, name), content);

@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(home, { recursive: true }));
 
-test('a disk that can hold a vault is left as it was, whether the vault is there or not', async () => {
+test('probing a usable disk leaves it unchanged, with or without a vault', async () => {
   await assertFileSystemSupportsVault(join(home, 'vault'));
   expect(await readdir(home)).toEqual([]);
   await mkdir(join(home, 'vault/.ledgerhold-tmp'), { recursive: true });
@@ -53,7 +53,7 @@ async function mountNtfs(folder: string): Promise<(() => Promise<unknown>) | und
   }
 }
 
-test('a disk that takes no colon in names is refused, for a vault and for a member’s files', async () => {
+test('a disk that forbids colons in names is refused, for a vault and for a member', async () => {
   const folder = join(home, 'windows');
   await mkdir(folder);
   const unmount = await mountNtfs(folder);

@@ -23,7 +23,7 @@ describe('spec/openapi.json', () => {
     );
   });
 
-  test('names the pages’ query', () => {
+  test('documents the paging parameters', () => {
     const query = paths['/members/{id}/history']?.['get']?.parameters.filter((each) => each.in === 'query');
     expect(query?.map(({ name }) => name).toSorted()).toEqual(['after', 'node']);
   });

@@ -44,7 +44,7 @@ test('the search also finds the highest possible number, and ends there', async 
   }
 });
 
-test('takes one listing from a known position, and few for ten years of backups', async () => {
+test('finding the newest number takes one listing from a known position, and few after ten years', async () => {
   const { vault, listings } = filled(Array.from({ length: 21_900 }, (_, n) => n + 1));
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);

@@ -86,7 +86,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await verifyVault({ ...options, depth: 'bytes' })).toMatchObject({ status: 'proven', findings: [] });
   });
 
-  test('is found across a backup whose position is unknown', async () => {
+  test('is detected even if a backup with an unknown position lies between', async () => {
     const { backUp, listKept } = createNode();
     await backUp(1, at(207));
     await backUp(2, { ...at(0), ledger: { status: 'unknown', reason: 'unclear' } });
@@ -94,7 +94,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('is explained by a restore since the last backup, but not by an earlier one', async () => {
+  test('is expected after a restore since the last backup, but not after an earlier one', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(207));
     await recordRestore(2);
@@ -126,7 +126,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('is no rollback if the backup only overlapped with a later one', async () => {
+  test('overlapping backups are not mistaken for a rollback', async () => {
     const { vault, backUp, listKept } = createNode();
     await backUp(1, at(5));
     const slow = createToySteps({ vault, keys, now: () => day(2) }, buildToyRun('slow'), at(10));

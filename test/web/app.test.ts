@@ -33,7 +33,7 @@ async function startApp(allowActions = true) {
 }
 
 describe('sign-in', () => {
-  test('a link works once, and the next one is printed', async () => {
+  test('a sign-in link works once, and a new one is printed', async () => {
     const { signIn, codes } = await startApp();
     expect((await signIn(codes[0])).status).toBe(401);
     expect((await signIn('')).status).toBe(401);

@@ -135,7 +135,7 @@ describeWithChromium('the page', (getBrowser) => {
     await page.getByText('No backups of databases or keys').waitFor();
   });
 
-  test('turns grey when the console stops, and lets nobody in with a used link', async () => {
+  test('turns grey when the console stops, and refuses a used sign-in link', async () => {
     await using folder = await writeToyFolder(toy);
     await using program = await startConsoleProgram(folder.args, folder);
     const link = await program.takeLink();

@@ -151,7 +151,7 @@ describe('sign-in is refused', () => {
     expect(await follow(await authorize('viewer'), {}, FORGED)).toBe(`${URL_OF_CONSOLE}/#/`);
   });
 
-  test('with a wrong or missing secret, which only the log names', async () => {
+  test('with a wrong or missing client secret, which is reported only in the log', async () => {
     const wrong = await startConsole({ CONSOLE_SECRET: 'wrong' });
     expect([(await wrong.signIn('operator')).status, wrong.log]).toEqual([
       403,
@@ -162,7 +162,7 @@ describe('sign-in is refused', () => {
     expect(missing.log).toEqual([expect.stringMatching(/CONSOLE_SECRET is not set/)]);
   });
 
-  test('while the provider is down, but sessions go on, and sign-in comes back with it', async () => {
+  test('while the provider is down, though existing sessions continue and sign-in recovers with it', async () => {
     const { signIn, getStatus, wait } = await startConsole();
     await signIn('viewer');
     provider.isDown = true;

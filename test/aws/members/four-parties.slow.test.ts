@@ -56,7 +56,7 @@ async function heldBy(fixture: FourParties, member: MemberName): Promise<Map<str
 
 if (binary === undefined) {
   describe.skip('four parties on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('each see what is theirs', () => {});
+    test('each party sees only its own objects', () => {});
   });
 } else {
   for (const copies of [false, true]) {

@@ -184,7 +184,7 @@ describe('a copy of an object that is too large to be read', () => {
     expect(stored()).toEqual(body);
   });
 
-  test('is made also where the bucket lets nobody list uploads', async () => {
+  test('works even if the bucket does not allow listing uploads', async () => {
     fake.memory.allows = ({ operation }) => operation !== 'ListMultipartUploads';
     expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
   });

@@ -84,7 +84,7 @@ describe('storeCandidateSecretVersion', () => {
     });
   });
 
-  test('identities as large as real ones are stored whole', async () => {
+  test('identities of realistic size are stored completely', async () => {
     const fake = fakeWith();
     const large = Buffer.from(randomBytes(20_000).toString('base64').repeat(4));
     expect((await storeCandidateSecretVersion(fake.client, secretId, run, large, artifact)).form).toBe('gzip');
@@ -100,7 +100,7 @@ describe('storeCandidateSecretVersion', () => {
     ['InternalServiceError', 'SecretsUnavailable', 'external'],
     ['ThrottlingException', 'SecretsUnavailable', 'external'],
     ['TimeoutError', 'SecretsUnavailable', 'external'],
-  ])('%s is a named error that does not quote the value', async (awsName, name, kind) => {
+  ])('%s is a named error that does not print the secret', async (awsName, name, kind) => {
     const fake = fakeWith();
     fake.mock.on(PutSecretValueCommand).callsFake(({ SecretString }) => {
       throw Object.assign(new Error(`Value '${SecretString}' and ${body.toString()}`), { name: awsName });
@@ -126,7 +126,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.countOf(secretId)).toBe(1);
   });
 
-  test('a hundred runs leave three labels, whatever was promoted', async () => {
+  test('a hundred runs leave only three version labels on the secret', async () => {
     const fake = fakeWith();
     for (let fence = 1; fence <= 100; fence++) {
       const stored = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence }, body, artifact);

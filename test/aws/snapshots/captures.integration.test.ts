@@ -61,7 +61,7 @@ async function taken(address?: RdsSource) {
 }
 
 describe('a snapshot', () => {
-  test('has the tags of the config and of its database, as far as RDS takes them', async () => {
+  test('gets the config’s and the database’s tags, within the limits of RDS', async () => {
     const many = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n}`, Value: '' }));
     rds.addInstance('ledger', { TagList: [{ Key: 'team', Value: 'db' }, { Key: 'aws:stack', Value: 'x' }, ...many] });
     const ownerTags = { team: 'all', 'cost-center': '7', odd: 'a, b', 'ledgerhold:node': 'other' };

@@ -15,7 +15,7 @@ const run = (...args: string[]) => runCli(args, { cwd, env: {} });
 const writeConfig = (config: object) => writeFileSync(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
 const inRds = { name: 'good', protocol: 'canton', components: { participant: { rds: 'a' } } };
 
-test('`plan` exits with 2 for a node whose runs must fail, and with 0 for the others', async () => {
+test('`plan` exits with 2 for a node whose backups would fail, and with 0 for the others', async () => {
   const components = { participant: { rds: 'b' }, mediator: { postgres: { url: 'postgres://u@db.invalid/m' } } };
   const aws = { account: '111111111111', region: 'eu-central-1' };
   writeConfig({ network: 'acme', aws, nodes: [inRds, { ...inRds, name: 'bad', components }] });

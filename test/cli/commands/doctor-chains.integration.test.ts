@@ -95,7 +95,7 @@ describe('doctor', () => {
     });
   });
 
-  test('names a validator that was wiped, before and after the first backup', async () => {
+  test('reports a validator that was wiped, before and after the first backup', async () => {
     const monitor = await node();
     const one = await node();
     const wiped = await node();

@@ -95,7 +95,7 @@ describe('keys rotate', () => {
     expect(stdout).toContain('Verified OK');
   });
 
-  test('needs the present key, and says what to do without it', async () => {
+  test('without the current key, fails with a remedy', async () => {
     await rm(join(cwd, 'signing-key.pem'));
     const { exit, json } = await cli('keys', 'rotate');
     expect([exit, json()['error']]).toMatchObject([2, { remedy: expect.stringContaining('signing.earlier') }]);
@@ -170,7 +170,7 @@ describe('a signing key that was lost', () => {
   });
 });
 
-test('status says that the vault is another network’s', async () => {
+test('status reports a vault that belongs to another network', async () => {
   expect((await cli('status')).json()['warnings']).toEqual([]);
   const file = join(cwd, 'ledgerhold.yaml');
   await writeFile(file, (await readFile(file, 'utf8')).replace('toy-net', 'other'));

@@ -22,7 +22,7 @@ const parseLog = (stderr: string): unknown[] =>
 const waitForEvent = (events: readonly ProgressEvent[], text: string) =>
   pollUntilDefined(async () => events.find(({ message }) => message.includes(text)), text);
 
-test('--json logs one object a line, and keeps the result on stdout', async () => {
+test('--json logs one object per line, and keeps the result on stdout', async () => {
   await folder.load([FAILING_CHAIN]);
   const { stderr, json } = await runServe('--once', '--json');
   const time = expect.stringMatching(/^\d{4}-.*Z$/);

@@ -44,7 +44,7 @@ beforeAll(() => {
 });
 
 describe('verify --dumps', () => {
-  test('says that dumps in order can be restored together, and what is in them', async () => {
+  test('reports that correctly ordered dumps can be restored together, and what they contain', async () => {
     const { exit, json } = await verify('a-sequencer', 'a-participant', 'a-mediator');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -99,7 +99,7 @@ describe('verify --dumps', () => {
     ['of an app and two participants', ['app-223', 'validator', 'a-participant'], 3, 'APP_OF_SEVERAL'],
     ['without positions', ['no-position', 'a-sequencer'], 3, 'POSITIONS_MISSING'],
     ['alone', ['a-participant'], 3, 'NOTHING_TO_COMPARE'],
-  ])('names dumps that are %s, with a remedy', async (_, files, exit, code) => {
+  ])('reports dumps that are %s, with a remedy', async (_, files, exit, code) => {
     const result = await verify(...files);
     expect(result.exit).toBe(exit);
     expect(result.json()['findings']).toContainEqual(

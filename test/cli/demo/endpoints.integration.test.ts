@@ -33,7 +33,7 @@ const identities = (token: string) =>
   });
 
 describe('the mock OAuth2 server', () => {
-  test('gives a token that its published key verifies', async () => {
+  test('issues a token that its published key verifies', async () => {
     const discovery = (await (await fetch(`${oauth.issuer}/.well-known/openid-configuration`)).json()) as {
       jwks_uri: string;
       token_endpoint: string;
@@ -51,7 +51,7 @@ describe('the mock OAuth2 server', () => {
     });
   });
 
-  test('takes the client either from the form or from a Basic header, form-encoded', async () => {
+  test('accepts client credentials in the form or in a Basic header', async () => {
     const pair = [client.clientId, client.clientSecret].map(encodeURIComponent).join(':');
     const { status } = await tokenFor(grant, { authorization: `Basic ${Buffer.from(pair).toString('base64')}` });
     expect(status).toBe(200);
@@ -87,7 +87,7 @@ describe('the mock validator', () => {
     );
   });
 
-  test('holds only the names of keys in KMS mode', async () => {
+  test('serves only key names in KMS mode', async () => {
     const kms = await startValidatorEndpoint({ participant: who, keys: 'kms', accepts: () => true });
     try {
       const response = await fetch(`${kms.url}/v0/admin/participant/identities`, {

@@ -31,7 +31,7 @@ test('in a clone, the command uses the clone’s Node, from the folder in which 
   expect(start('.')).toBe(`${process.execPath} ${at('clone/dist/ledgerhold.js')} clone/vault`);
 });
 
-test('an installed program is called by its name only if the shell finds this one', () => {
+test('a printed command uses the program’s bare name only if the shell resolves it to this program', () => {
   expect(format(INSTALLED, '.', { PATH: at('bin') })).toBe('ledgerhold vault');
   expect(format(INSTALLED, 'project', { PATH: at('project/node_modules/.bin') })).toBe('npx ledgerhold vault');
   expect(format(INSTALLED, '.', { PATH: `${at('other')}:${at('bin')}` })).toBe(

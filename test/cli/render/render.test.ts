@@ -76,7 +76,7 @@ describe('progress', () => {
     expect(formatProgress({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
   });
 
-  test('writes a line at the start, at the end, and now and then between', () => {
+  test('prints a line at the start, at the end, and periodically in between', () => {
     const lines: string[] = [];
     let now = 0;
     const view = createLineBasedProgressView(

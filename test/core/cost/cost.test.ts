@@ -151,7 +151,7 @@ describe('a month', () => {
     expect(dollars(11)).toBeCloseTo(70 * 1.5 * prices.rdsSnapshotPerGibibyteMonth);
   });
 
-  test('has a price of its own for the backups of Aurora', () => {
+  test('Aurora backups have their own price', () => {
     const aurora = { ...validator, setsKept: 1, auroraGibibytes: [50] };
     const found = estimateMonthlyCost({ backup: definition }, load(aurora), prices).lines.find(
       ({ what }) => what === 'RDS snapshots',

@@ -96,7 +96,7 @@ describe('a participant', () => {
     ['asynchronous', {}, /says asynchronous replication, but it has no standby/],
     // Somebody copies the database.
     ['none', ASYNCHRONOUS, /says no standby, but it has asynchronous replication .* to b\)/],
-  ] as const)('must be what the config declares: %s', (declared, given, text) => {
+  ] as const)('its replication must match the config: %s', (declared, given, text) => {
     expect(listProblems(part('participant', given, declared))).toEqual([expect.stringMatching(text)]);
   });
 });

@@ -115,15 +115,18 @@ describe('names of temporary databases', () => {
     ['instance', 'postgres', 61],
     ['cluster', 'aurora-postgresql', 61],
     ['cluster', 'postgres', 52],
-  ] as const)('in RDS fit an %s of %s, also with the longest node and a point in time', (kind, engine, length) => {
-    const name = buildRestoredInstanceName(
-      { source: 's'.repeat(52), kind, engine },
-      `${set.node}-20261121t080000z`,
-      digest,
-    );
-    expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
-    expect(name).toHaveLength(length);
-  });
+  ] as const)(
+    'RDS names fit an %s of %s, even with the longest node name and a point in time',
+    (kind, engine, length) => {
+      const name = buildRestoredInstanceName(
+        { source: 's'.repeat(52), kind, engine },
+        `${set.node}-20261121t080000z`,
+        digest,
+      );
+      expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
+      expect(name).toHaveLength(length);
+    },
+  );
 
   test('names that fit are not shortened', () => {
     const names = buildStagingAndOldDatabaseNames('validator', { node: 'validator-1', seq: 42 }, digest);

@@ -26,7 +26,7 @@ describe('points in time', () => {
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
   });
 
-  test('are the latest that all logs allow, or the named ones within all logs', () => {
+  test('restore points are the latest that all logs allow, or the requested ones if all logs cover them', () => {
     const all = [logged('a', 'app', 0, 1000), logged('s', 'sequencer', 500, 1000)];
     const at = (time: number | 'latest') =>
       [
@@ -98,7 +98,7 @@ describe('points in time', () => {
     );
   });
 
-  test('never put a reader after its source, whatever has a log and whatever is lost', () => {
+  test('a reader is never restored to a later time than its source, whatever is lost', () => {
     const random = createSeededRandom(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];
     let byLog = 0;

@@ -38,7 +38,7 @@ test('lists each restore of a component, and when it was undone', () => {
   expect(listComponentRestores('participant', entries)).toEqual([]);
 });
 
-test('the text says where the databases came from', () => {
+test('the restore log says where the databases came from', () => {
   expect(describeRestoreEntry(entry(1, 'restored', 'c', [sequencer]))).toMatch(
     /^from sync\/1, at .* by ann: sequencer$/,
   );

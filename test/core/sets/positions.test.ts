@@ -108,7 +108,7 @@ describe('judge', () => {
     expect(judged([reader(1n), source(1n), { component: 'volume', role: 'volume' }]).status).toBe('proven');
   });
 
-  test('violated outranks unknown', () => {
+  test('a violation outranks an unknown result', () => {
     expect(judged([reader(2n), source(1n), unknown('auditor', 'no table')]).status).toBe('violated');
   });
 });

@@ -38,7 +38,7 @@ describe('waves', () => {
     expect(plan.order).toEqual([['app', 'sequencer']]);
   });
 
-  test('makes every component of a role wait for every one of the role before', () => {
+  test('every component of a role waits for all components of the previous role', () => {
     const given = [placed('app', undefined, 'wallet'), placed('app', undefined, 'scan'), placed('participant')];
     const plan = sortIntoWaves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
     expect(plan.waves).toEqual([['wallet', 'scan'], ['participant']]);
@@ -59,7 +59,7 @@ describe('waves', () => {
     expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
 
-  test('names an unknown role and the nearest one that exists', () => {
+  test('reports an unknown role, and suggests the closest one', () => {
     const misspelt = () => sortIntoWaves([placed('particpant')], ordering());
     expect(misspelt).toThrow(UnknownComponent);
     expect(misspelt).toThrow(expect.objectContaining({ remedy: 'Did you mean "participant"?' }));
@@ -76,7 +76,7 @@ describe('sources', () => {
   const database = (name: string): SourceIdentity => ({ kind: 'database', server: 'db:5432', database: name });
   const instance = (name: string, replica = false): SourceIdentity => ({ kind: 'instance', instance: name, replica });
 
-  test('two databases of one server, one dump after the other, are fine', () => {
+  test('two databases on one server may be dumped one after the other', () => {
     const given = [placed('participant', database('participant')), placed('app', database('validator'))];
     expect(sortIntoWaves(given, order).waves).toEqual([['app'], ['participant']]);
   });
@@ -193,7 +193,7 @@ describe('properties, for every graph', () => {
     );
   });
 
-  test('a cycle is refused and named, wherever it is', () => {
+  test('a cycle anywhere in the order is refused and reported', () => {
     const cyclic = fc
       .tuple(dag, fc.shuffledSubarray(names, { minLength: 1 }))
       .map(([order, ring]) => [

@@ -75,7 +75,7 @@ test('neither changed tags nor a flood of new copies push out earlier days', () 
   expect(listKept([...retagged, ...flood], { keepLast: 2, daily: 3 }).slice(0, 4)).toEqual(['a0', 'b0', 'a24', 'b24']);
 });
 
-test('of all kinds of database, only a Multi-AZ cluster cannot be copied', () => {
+test('only Multi-AZ cluster snapshots cannot be copied', () => {
   expect(explainWhyNotCopyable({ kind: 'instance', source: 'db', engine: 'postgres' })).toBeUndefined();
   expect(explainWhyNotCopyable({ kind: 'cluster', source: 'db', engine: 'aurora-postgresql' })).toBeUndefined();
   expect(explainWhyNotCopyable({ kind: 'cluster', source: 'db', engine: 'postgres' })?.message).toMatch(/Multi-AZ/);

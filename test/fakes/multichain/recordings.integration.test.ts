@@ -150,7 +150,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(imports.length).toBeGreaterThan(20);
   });
 
-  test('to a restore into a node that had one key', async () => {
+  test('for a restore into a node that had one key', async () => {
     const chain = buildRecordedChain(read('02-read'), 99);
     const restore = read('14-keyonly-initprivkey').filter(({ name }) => !LEFT_OUT.test(name));
     const fixed = { getinfo: parseResult(getRecording(restore, 'initprivkey.getinfo')) };

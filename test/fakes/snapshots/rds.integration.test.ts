@@ -102,7 +102,7 @@ test('a call can be refused or lose its response; it then still takes effect, an
   expect(rds.log.map(({ refused }) => refused)).toEqual(['answer lost', 'DBSnapshotAlreadyExists', 'Throttling']);
 });
 
-test('copies count for the quota, and what is deleted is gone', async () => {
+test('snapshot copies count toward the quota, and deleted ones do not', async () => {
   const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   await client.send(create('one'));

@@ -84,7 +84,7 @@ test('a node that a running backup has stopped is not checked, and raises no ala
   expect(notChecked).toContainEqual(expect.objectContaining({ id: 'multichain-twin', subject: 'master' }));
 });
 
-test('without the signing key the answer is unknown, until a public key is given', async () => {
+test('without the signing key, the status is unknown until a public key is given', async () => {
   await site.backUpUsers();
   await rm(site.resolve('signing-key.pem'));
   expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown', backup: 'users/1' });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
 import { machineCheck } from '../../../src/features/checks/machine.ts';
 
-test('doctor names a risk once, with all nodes that have it', async () => {
+test('doctor reports a risk once, listing all affected nodes', async () => {
   const nodeNamed = (name: string, host: string) => ({
     node: { name, protocol: 'canton', components: {} },
     components: [],

@@ -129,7 +129,7 @@ describe('the scheduler', () => {
     expect(late.nextRunAt).toBeUndefined();
   });
 
-  test('raises an alarm when its heartbeat stops, until somebody else starts a run', async () => {
+  test('raises an alarm when its heartbeat stops, until another process starts a run', async () => {
     await backUp(0);
     await beat(1);
     expect(await assess(1.2)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
@@ -148,7 +148,7 @@ describe('the scheduler', () => {
   });
 });
 
-test('a backup that takes more than half of `every` is a warning, and raises the limit', async () => {
+test('a backup that takes over half of its interval gives a warning, and raises the overdue limit', async () => {
   await backUp(0, { runHours: 3 });
   const { alarms, findings } = await assess(7);
   expect([alarms, findings.some(({ message }) => message.includes('would lose'))]).toEqual([[], false]);

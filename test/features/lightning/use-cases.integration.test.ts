@@ -65,7 +65,7 @@ function uploadDatabase() {
   return uploadStoppedNodeDatabase(ctx, OLD);
 }
 
-test('the check refuses a node whose config does not have the line from the setup', async () => {
+test('check refuses a node whose config lacks the line that setup printed', async () => {
   const setup = await writePluginSettingsAndListSteps(ctx, { ...OLD, aloneAfter: 30 });
   expect(setup).toMatchObject({ node: 'shop', replica: { host: '127.0.0.1' } });
   expect(setup.steps).toContainEqual([`Add this line to ${join(cwd, 'old/bitcoin/config')}:`, setup.line]);

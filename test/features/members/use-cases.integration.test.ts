@@ -47,7 +47,7 @@ async function addMemberWithBacklog(): Promise<void> {
   await new ToyHistory(await ctx.openVault(), await openSigner(ctx), 'consortium').seal(Buffer.from('a file'));
 }
 
-test('a new member is checked, and recorded under the name of the actor', async () => {
+test('a new member is checked, and recorded with who added it', async () => {
   const added = await registerAndCheckMember(ctx, { member, chainFiles: false });
   expect(added).toMatchObject({
     status: 'CHECKED',
@@ -56,7 +56,7 @@ test('a new member is checked, and recorded under the name of the actor', async 
   assertMatchesSchema(json.MemberResultJson, json.toMemberResultJson(added));
 });
 
-test('a delivery ends the lag of a member, and leaves receipts', async () => {
+test('a delivery brings a member up to date, and leaves receipts', async () => {
   await addMemberWithBacklog();
   const before = await listMembers(ctx);
   expect(before).toMatchObject({ status: 'MEMBERS', unregistered: ['bank-b'] });

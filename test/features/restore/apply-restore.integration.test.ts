@@ -36,7 +36,7 @@ describe('a plan for RDS', () => {
     return network;
   }
 
-  test('is previewed, applied and undone, in the name of the context’s actor', async () => {
+  test('is previewed, applied and undone, and recorded with who did it', async () => {
     await using network = await planBank();
     const events: ProgressEvent[] = [];
     const ctx = await loadTestContext({ cwd: network.folder, events });
@@ -144,7 +144,7 @@ test('a chain’s plan needs a folder, cannot be undone, and is previewed withou
   expect(await apply(moved, { chain, dryRun: true })).toMatchObject({ kind: 'chain-previewed' });
 });
 
-test('the printed commands name the vault only if the plan does not say how to reach it', () => {
+test('printed commands include --vault only if the plan does not already say how to reach it', () => {
   const vault = 's3://backups/acme?endpoint=http://127.0.0.1:7070';
   expect(pickAccessBeyondPlan({ vault })).toEqual({ vault });
   expect(pickAccessBeyondPlan({ vault: 's3://backups/acme', publicKey: ['key.pem'] })).toEqual({

@@ -239,7 +239,7 @@ describeWithPostgres('restore apply', () => {
     expect(granted.at(-1)).toBe(2);
   });
 
-  test('ends the statement that a killed attempt has left in its staging database', async () => {
+  test('cancels a statement that a killed attempt left running in its temporary database', async () => {
     const { plan, options } = await fixture.target('orphan');
     const abort = new AbortController();
     const onStep = () => abort.abort(new Error('enough'));
@@ -254,7 +254,7 @@ describeWithPostgres('restore apply', () => {
     expect(await ended).toMatchObject({ code: '57P01' });
   });
 
-  test('owner, rights and settings of the old database are those of the restored one', async () => {
+  test('the restored database gets the old one’s owner, grants and settings', async () => {
     const { plan, options, admin } = await ownedBy('app', 'owned');
     await admin.query('CREATE ROLE auditor');
     for (const command of [
@@ -482,7 +482,7 @@ describeWithPostgres('restore apply', () => {
     expect(await rowsIn('others_third')).toBeGreaterThan(0);
   });
 
-  test('what only a superuser may remove is refused, and nothing is removed', async () => {
+  test('refuses to remove what only a superuser may, and removes nothing', async () => {
     const { plan, options, admin } = await ownedBy('subscriber', 'subscribed');
     await sql(
       'subscribed_app',
@@ -541,7 +541,7 @@ describeWithPostgres('restore apply', () => {
     await expect(restoreAndSwapDatabases(...(await change(plan, options)))).rejects.toMatchObject({ name });
   });
 
-  test('refuses databases that somebody uses, before anything is restored', async () => {
+  test('refuses databases that are in use, before anything is restored', async () => {
     const { plan, options } = await fixture.target('used');
     const client = await connectPostgres(`${fixture.network.server.url('used_participant')}?application_name=canton`);
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
@@ -555,7 +555,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('used')).toEqual(['used_app', 'used_participant']);
   });
 
-  test('changes no name if somebody connects meanwhile', async () => {
+  test('renames nothing if a client connects meanwhile', async () => {
     const { plan, options } = await fixture.target('late');
     let client: ReturnType<typeof connectPostgres> | undefined;
     const onStep = ({ kind }: RestoreStep) => {
@@ -589,7 +589,7 @@ describeWithPostgres('restore apply', () => {
     expect(steps.map(({ kind }) => kind)).toContain('found-checked');
   });
 
-  test('never touches a database that is not its own', async () => {
+  test('never touches a database that it did not create', async () => {
     const { plan, options } = await fixture.target('foreign');
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     await admin.query('CREATE DATABASE "foreign_app_validator-1-1"');

@@ -71,7 +71,7 @@ test('a program already listening at the address is not mistaken for the node', 
   ]);
 });
 
-test('without an address, the command says itself whether the node is healthy', async () => {
+test('without a health URL, the start command itself decides whether the node is healthy', async () => {
   const check = `process.exit(process.env.DRILL_VALIDATOR_APP_PASSWORD === 'made here' ? 0 : 1)`;
   expect(await rehearse(check)).toMatchObject([{ outcome: 'passed' }]);
   expect(await rehearse(`console.log('no licence'); process.exit(4)`)).toMatchObject([

@@ -51,7 +51,7 @@ afterAll(async () => {
   await rm(cwd, { recursive: true });
 });
 
-test('an approval names the actor and the reason', async () => {
+test('an approval records the approver and the reason', async () => {
   const result = await approveRestore(ctx, {
     plan: await readPlanToApprove(ctx, 'plan.json'),
     because: 'disk failure',

@@ -46,7 +46,7 @@ nodes:
 });
 
 test.each(['missing', 'ledgerhold.yaml'])(
-  '`splice recover` refuses a file in %s, which is no folder, before it gives out an id',
+  '`splice recover` refuses a file in %s, which is not a folder, before it uses up an id',
   async (folder) => {
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),

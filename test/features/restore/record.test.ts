@@ -36,7 +36,7 @@ async function recorded(commands: readonly string[]): Promise<string[]> {
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);
 }
 
-test('two plans for one node are recorded once each, also if both are run again', async () => {
+test('two plans for one node are recorded once each, even if both are applied again', async () => {
   const both = ['restored bank/5 participant', 'restored bank/4 app'];
   expect(await recorded([...both, ...both])).toEqual(both);
 });

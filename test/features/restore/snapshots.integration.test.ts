@@ -146,7 +146,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual(['restore db-app-toy-1-1', 'restore db-ledger-toy-1-1', 'add db-ledger-toy-1-1-1']);
   });
 
-  test('makes one copy of an instance whose snapshot has several components', async () => {
+  test('creates one instance for a snapshot that has several components', async () => {
     const [first] = plan.components;
     if (first === undefined) throw new Error('a plan has components');
     const together = { ...plan, components: plan.components.map((each) => ({ ...each, target: first.target })) };
@@ -189,7 +189,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual([]);
   });
 
-  test('never touches an instance that is not its own', async () => {
+  test('never touches an instance that it did not create', async () => {
     rds.made.set('db-ledger-toy-1-1', { tags: { team: 'another' }, looks: 9, members: 1 });
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'InstanceNameTaken' });
     expect(rds.calls).toEqual([]);

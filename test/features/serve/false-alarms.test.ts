@@ -68,7 +68,7 @@ test('an unknown signing key is reported only once it has signed a backup', asyn
   expect(await check()).toMatchObject([{ severity: 'fail', remedy: expect.stringMatching(/who made toy-1\/2/) }]);
 });
 
-test('a member that is only listed in the config is named', async () => {
+test('a member that is in the config but not registered is reported', async () => {
   await folder.sealSet(SLOT);
   const more = 'members: [{ id: bank-z, folder: ./z }, { id: bank-y, folder: ./y, enabled: false }]';
   const { findings } = await assessNetwork(await folder.load([SET_NODE], { more }), { reach: ['vault'] });

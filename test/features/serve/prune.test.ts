@@ -23,7 +23,7 @@ async function loadWithThreeBackups(nodes = [SET_NODE], more = 'retention: { kee
   return folder.load(nodes, { more });
 }
 
-test('a dry run changes nothing, and names what the real one then removes', async () => {
+test('a dry run changes nothing, and lists what the real run then removes', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE, CHAIN_NODE_CONFIG]);
   const before = await listKeys();
   const dry = await pruneBackups(ctx, { dryRun: true });
@@ -38,7 +38,7 @@ test('a dry run changes nothing, and names what the real one then removes', asyn
   ]);
 });
 
-test('a damaged backup is an error of prune and of serve --once, and an intact one stays in its place', async () => {
+test('a damaged backup fails prune and serve --once, and an intact one is kept instead', async () => {
   const ctx = await loadWithThreeBackups();
   const artifact = (await listKeys('sets/toy-1/runs/2026')).find((key) => !key.includes('/receipts/'));
   await rm(folder.resolve(`vault/${artifact}`));
@@ -51,7 +51,7 @@ test('a damaged backup is an error of prune and of serve --once, and an intact o
   });
 });
 
-test('a damaged backup expires only on request, and only if a newer one is whole', async () => {
+test('a damaged backup expires only on request, and only if a newer one is intact', async () => {
   const ctx = await loadWithThreeBackups();
   for (const key of await listKeys('sets/toy-1/runs/'))
     if (/(first|2026.*)\/1\/app\.bin$/.test(key)) await rm(folder.resolve(`vault/${key}`));

@@ -60,7 +60,7 @@ async function openBoard(env: Record<string, string>, timeoutMs?: number) {
 }
 
 describe('an alarm', () => {
-  test('reaches each service in its format, and its end resolves the same alert', async () => {
+  test('reaches each service in its format, and clearing it resolves the same alert', async () => {
     await using services = await startServices();
     const { alarms } = await openBoard(services.env);
     await alarms.raise('RPO_EXCEEDED', 'shop', '', { what: 'cnadmin@db is unreachable' }, signal);
@@ -120,7 +120,7 @@ describe('notify test', () => {
     expect(services.received.pagerDuty).toMatchObject([{ event_action: 'trigger' }, { event_action: 'resolve' }]);
   });
 
-  test('names the receiver that fails, with a remedy and without its secret', async () => {
+  test('reports a failing receiver with a remedy, and without its secret', async () => {
     await using services = await startServices({ teams: 'refuses' });
     const { exit, stdout, json } = await runCli(['notify', 'test', '--json'], { cwd, env: services.env });
     expect(exit).toBe(4);

@@ -251,7 +251,7 @@ describe('serving', () => {
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
   });
 
-  test('starts two nodes at a time, and the next when one ends or has had five minutes', async () => {
+  test('backs up two nodes at a time, and starts the next when one ends or has run for five minutes', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       await time.pause(name < 'c' ? 48 * HOUR : 60);
       return sealed(`${name}/1`);

@@ -46,7 +46,7 @@ async function importOutputs() {
   return writeStackOutputsIntoConfig(createTestContext({ cwd }), { configFile, outputs: 'outputs.json' });
 }
 
-test('a new config overwrites no file, and names the secrets that git would not ignore', async () => {
+test('a new config overwrites no file, and warns of secrets that git would not ignore', async () => {
   await writeFile(join(cwd, '.gitignore'), 'identity*.txt\n/keys.json\n');
   const create = () => writeExampleConfigAndGitignore(createTestContext({ cwd }), { configFile, protocol: 'splice' });
   const created = await create();

@@ -5,7 +5,7 @@ import { loadFirstNode } from '../../support/sets/splice-backups.ts';
 const { env } = process;
 
 describe('the database that a deployment really uses', () => {
-  test('is what the command prints', async () => {
+  test('the database name is taken from the command’s output', async () => {
     expect(await queryDatabaseName('sh -c "echo $NAME"', { ...env, NAME: 'participant-4' })).toBe('participant-4');
   });
 

@@ -80,7 +80,7 @@ describe('prepareNodeDatabasesAndOrder', () => {
     expect(message).not.toContain('secret-pw');
   });
 
-  test('keeps apart databases of one name behind different commands', async () => {
+  test('distinguishes databases of the same name that are reached through different commands', async () => {
     const text = synchronizer
       .replace('url: { env: MEDIATOR_DB_URL }', 'url: postgres://u@localhost/node, via: docker exec -i one')
       .replace('url: { env: SEQUENCER_DB_URL }', 'url: postgres://u@localhost/node, via: docker exec -i two');

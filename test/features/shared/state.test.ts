@@ -70,7 +70,7 @@ async function stopBank(ctx: Awaited<ReturnType<typeof load>>, calls: string[], 
   await withServiceStopped(target, service, createHaltPorts(ctx, { now: () => new Date() }), AbortSignal.any([]), work);
 }
 
-test('a node that is recorded as stopped beside the config is not stopped again', async () => {
+test('a node recorded as stopped in the old state location is not stopped again', async () => {
   const calls: string[] = [];
   await stopBank(await loadConfig('etc/one.yaml', { cwd: root, env: {} }), calls, async () => {
     expect(await findErrorIfNodeHalted(await load(), 'bank')).toMatchObject({ name: 'HaltedElsewhere' });

@@ -147,7 +147,7 @@ describe('an unencoded password in the address', () => {
     expect(refused).not.toThrow(password);
   });
 
-  test('leaves an address alone that has an @ in its parameters', () => {
+  test('an @ in the address’s parameters is not mistaken for a password', () => {
     const given = 'postgres://node@db/app?sslmode=verify-full&sslrootcert=/home/me@work/ca.pem';
     expect(parseConnection({ url: given })).toMatchObject({ host: 'db', sslRootCert: '/home/me@work/ca.pem' });
   });

@@ -65,11 +65,11 @@ describe('the rows of tables in a dump', () => {
     return join(folder, name);
   };
 
-  test.each([1, 13, 100_000])('come from plain SQL in pieces of %i bytes', async (size) => {
+  test.each([1, 13, 100_000])('are read from plain SQL in chunks of %i bytes', async (size) => {
     expect(await rowsOf(inPieces(Buffer.from(PLAIN), size))).toEqual(EXPECTED);
   });
 
-  test('come from a file, compressed or not', async () => {
+  test('are read from a file, compressed or not', async () => {
     expect(await rowsOf(await file('a.sql', PLAIN))).toEqual(EXPECTED);
     expect(await rowsOf(await file('a.sql.gz', gzipSync(PLAIN)))).toEqual(EXPECTED);
   });
@@ -81,7 +81,7 @@ describe('the rows of tables in a dump', () => {
     expect(found[MANY - 1]).toEqual({ database: '', table: 'box', row: { id: String(MANY - 1), name: 'box' } });
   });
 
-  testRecorded('come from an archive too', async () => {
+  testRecorded('are also read from an archive', async () => {
     const found = await rowsOf(inPieces(await recorded(), 1000), ['common_node_id']);
     expect(found.map(({ row }) => row['identifier'])).toEqual(['participant1']);
   });
@@ -97,7 +97,7 @@ describe('the rows of tables in a dump', () => {
     });
   });
 
-  test('name their database in a dump of a whole server', async () => {
+  test('carry their database’s name in a dump of a whole server', async () => {
     const server = `--\n\\connect a\n${PLAIN}\\connect b\n${PLAIN}`;
     const found = await rowsOf(await file('all.sql', server));
     expect(found.map(({ database, row }) => [database, row['id']])).toEqual([

@@ -78,7 +78,7 @@ describeWithPostgres('a database restored from its dump', () => {
   test.each([
     ['pg_dump-custom', ['-Fc', '-Z0']],
     ['pg_dump-plain', ['-Fp', '--no-owner']],
-  ])('belongs to the role that was named (%s)', async (content, args) => {
+  ])('is owned by the given role (%s)', async (content, args) => {
     const name = `given-${content}`;
     const client = await connectPostgres(server.url('origin'));
     await client.query(`CREATE DATABASE "${name}" OWNER stranger`);
@@ -101,7 +101,7 @@ describeWithPostgres('a database restored from its dump', () => {
     });
   });
 
-  test('passes on what its source throws, at whatever byte', async () => {
+  test('passes on its source’s error, at any byte', async () => {
     await databases.create('thrown', 'origin');
     const failing = async function* () {
       yield* pieces(dump);
@@ -243,7 +243,7 @@ describeWithPostgres('a database restored from its dump', () => {
       expect(await commentsOf('two')).toEqual([['two', null]]);
     });
 
-    test('show who uses a database, and who only reads it', async () => {
+    test('lists a database’s sessions, and which of them only read', async () => {
       expect(await databases.listClients('origin')).toEqual([]);
       const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       for (const role of ['monitor', 'owner_of_none']) {
@@ -271,7 +271,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.end();
     });
 
-    test('show who uses a database, to a user without privileges too', async () => {
+    test('lists a database’s sessions for an unprivileged user too', async () => {
       const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       await admin.query(`CREATE ROLE nobody LOGIN PASSWORD '${server.password}'`);
       const unprivileged = await openDatabaseServer({ url: server.url('gone', 'nobody') }, options);

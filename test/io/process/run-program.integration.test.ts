@@ -20,7 +20,7 @@ test('an abort stops the program, and rejects with its reason', async () => {
   await expect(running).rejects.toThrow('interrupted');
 });
 
-test('a program that does not end is stopped, and has failed', async () => {
+test('a program that exceeds its time limit is stopped, and counts as failed', async () => {
   const end = await runProgram({ argv: ['sleep', '60'], environment }, { timeoutSeconds: 0.05 });
   expect(end).toMatchObject({ status: null, stderr: 'it has not ended after 0.05 s' });
 });

@@ -150,7 +150,7 @@ describe('listing the members of a deployed network', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
-  test('leaves most of a new account’s ten Lambdas to backups, and waits for a free one', async () => {
+  test('leaves most of a new account’s ten concurrent Lambdas for backups', async () => {
     const { history, join, look, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join(...[...'abcde'].map((letter) => `bank-${letter}`));
@@ -269,7 +269,7 @@ describe('one delivery run for one member', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('ends when its time is over, and says that there is more', async () => {
+  test('stops at its time limit, and reports that more remains', async () => {
     const { history, join, turn, storeOf, later } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');

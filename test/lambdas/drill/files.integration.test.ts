@@ -119,7 +119,7 @@ describe('a restore test on AWS that may decrypt', () => {
     });
   });
 
-  test('ends a file that takes longer than a Lambda may run, and names it', async () => {
+  test('aborts and reports a file that takes longer than a Lambda may run', async () => {
     const fixture = await createFixtureWith({ minutes: 14 });
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });

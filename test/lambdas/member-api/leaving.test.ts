@@ -85,7 +85,7 @@ describe('a member that the operator has removed', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ state: 'left', behind: [], progress: null });
   });
 
-  test('is not shown who acted on which machine', async () => {
+  test('cannot see which user or machine removed it', async () => {
     const fixture = await takenOut();
     expect(JSON.stringify(await fixture.call(BANK_A, 'GET', one))).not.toContain('vault-host');
     const suspended = createApiFixture();

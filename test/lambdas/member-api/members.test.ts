@@ -89,7 +89,7 @@ describe('a member that registers itself', () => {
     ['an access point’s alias', { bucket: 'something-s3alias' }],
     ['a Region that is none', { region: 'evil.example.com/' }],
     ['a key by its alias', { kmsKey: 'arn:aws:kms:eu-west-1:222222222222:alias/mine' }],
-  ])('cannot name %s', async (_what, field) => {
+  ])('cannot register %s', async (_what, field) => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, name: json.error.name }).toEqual({ status: 400, name: 'RequestInvalid' });

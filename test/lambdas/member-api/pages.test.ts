@@ -144,7 +144,7 @@ describe('a member’s read-back results', () => {
 });
 
 describe('the history', () => {
-  test('comes in pages by manifest, with every file’s size and digest', async () => {
+  test('is paged by manifest, with every file’s size and digest', async () => {
     const fixture = createApiFixture();
     const history = new ToyHistory(fixture.vault);
     for (let n = 0; n < 52; n++) await history.seal(Buffer.from(`file ${n}`), Buffer.from(`and ${n}`));

@@ -96,7 +96,7 @@ describe('the alarm for RDS replication that differs from the config', () => {
   const BANK = 'ledgerhold-acme_bank_REPLICATION_UNSAFE';
   const replica = { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['standby'] };
 
-  test('is raised for a node whose database lost its standby, or has another kind of it', async () => {
+  test('is raised if a database lost its standby, or has another kind than configured', async () => {
     expect(await states(declared, databases({ MultiAZ: true }, replica))).toEqual({ [SYNC]: 'OK', [BANK]: 'OK' });
     expect(await states(declared, databases({ MultiAZ: false }, replica))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'OK' });
     expect(await states(declared, databases(replica, { MultiAZ: true }))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'ALARM' });

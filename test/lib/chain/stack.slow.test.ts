@@ -64,7 +64,7 @@ describe('a chain on AWS', () => {
     expect(() => appOf(chain({ monitor: refused }))).toThrow(/a Lambda cannot read/);
   });
 
-  test('is a protected stack of its own, with a state machine that is found by its name', () => {
+  test('is a separate protected stack, with a state machine that has a fixed name', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Chain-consortium', terminationProtection: true });
     template.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       StateMachineName: 'ledgerhold-acme_consortium',

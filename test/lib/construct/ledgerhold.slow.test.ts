@@ -44,7 +44,7 @@ const readPublishedConfig = (template: Template) =>
   JSON.parse(flattenIntrinsics(template.toJSON()['Outputs'].LedgerholdConfig.Value) as string);
 const login = { url: 'https://v.example.com/api/validator', tokenUrl: 'https://a.example.com/token', clientId: 'me' };
 
-test('the same network gives the same resources as YAML and as props', () => {
+test('a network defined in YAML and in props gives the same resources', () => {
   const file = join(folder, 'ledgerhold.yaml');
   writeFileSync(
     file,
@@ -222,14 +222,14 @@ describe('with resources that the app defines', () => {
 });
 
 describe('past the limit of a stack', () => {
-  test('synthesis says how to place a node elsewhere', () => {
+  test('synthesis says how to move a node to another stack', () => {
     const stack = createStack();
     for (let n = 0; n < 400; n++) new CfnResource(stack, `Other${n}`, { type: 'AWS::SQS::Queue' });
     new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [createNode(stack)] });
     expect(() => Template.fromStack(stack)).toThrow(/CloudFormation allows 500\. Place nodes/);
   });
 
-  test('a node in another stack has the state machine that the published config leads to', () => {
+  test('a node placed in another stack has its state machine listed in the published config', () => {
     const stack = new Stack(createApp(), 'WithoutEnv');
     const more = new Stack(stack.node.root as App, 'More');
     new Ledgerhold(stack, 'Backup', {

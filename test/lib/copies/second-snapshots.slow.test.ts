@@ -26,7 +26,7 @@ describe('the role that starts snapshot copies', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('has a name that the other account can rely on, within what IAM allows', () => {
+  test('has a fixed name that the other account can trust, within IAM’s limits', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondRds"');
     const longest = NetworkName.parse('x'.repeat(40));
     expect(getSnapshotSharingRoleName(longest).length).toBeLessThanOrEqual(64);
@@ -82,7 +82,7 @@ describe('the role that copies snapshots in the second account', () => {
     });
   });
 
-  test('copies under names of its own, and can neither delete, share, change nor restore', () => {
+  test('may copy under its own names, but not delete, share, modify or restore', () => {
     expect(listActions(own).filter((action) => action.startsWith('rds:'))).toEqual([
       'rds:AddTagsToResource',
       'rds:CopyDBClusterSnapshot',

@@ -27,7 +27,7 @@ const theirs = Template.fromStack(second);
 describe('the role that fills the second vault', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
 
-  test('has a name that the other account can rely on, within what IAM allows', () => {
+  test('has a fixed name that the other account can trust, within IAM’s limits', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondVault"');
     expect(getSecondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
   });
@@ -99,7 +99,7 @@ describe('the stack of the second vault', () => {
     theirs.allResourcesProperties('AWS::S3::Bucket', { AccessControl: Match.absent() });
   });
 
-  test('has an alarm of its own, and deletes nothing while its owner has chosen no retention', () => {
+  test('has its own alarm, and deletes nothing unless a retention is configured', () => {
     theirs.hasResourceProperties('AWS::CloudWatch::Alarm', {
       AlarmName: 'ledgerhold-acme_Second_SECOND_VAULT_BEHIND',
       TreatMissingData: 'breaching',

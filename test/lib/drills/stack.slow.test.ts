@@ -38,7 +38,7 @@ if (own === undefined) throw new Error('there is no stack of drills');
 const template = Template.fromStack(own);
 
 describe('restore tests on AWS', () => {
-  test('are a protected stack of their own, only where the config wants them and a node is in RDS', () => {
+  test('get a separate protected stack, only if they are configured and a node is in RDS', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Drills', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
     expect(appOf({ every: '30 days' }, [dumped]).own).toBeUndefined();

@@ -108,7 +108,7 @@ describe('the API of members on AWS', () => {
     });
   });
 
-  test('is refused for two members of one id', () => {
+  test('two members with the same id are refused', () => {
     expect(() => appOf([member('bank-a', '222222222222'), member('bank-a', '333333333333')])).toThrow(/same id/);
   });
 

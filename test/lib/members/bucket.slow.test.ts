@@ -54,7 +54,7 @@ describe('a member’s bucket', () => {
     });
   });
 
-  test('has a name that is short enough, whatever network and member are called', () => {
+  test('its name fits S3’s limit for any network and member name', () => {
     const long = { ...plain, network: 'n'.repeat(40), member: 'm'.repeat(40) };
     const [, prefix] =
       /"BucketNamePrefix":"(.*?)"/.exec(JSON.stringify(buildMemberCloudFormation(MemberBucketSpec.parse(long)))) ?? [];
@@ -70,7 +70,7 @@ describe('a member’s bucket', () => {
     expect(keyStatement.toStatementJson()).toMatchObject({ Action: ['kms:GenerateDataKey', 'kms:Decrypt'] });
   });
 
-  test('refuses what is not well formed', () => {
+  test('malformed props are refused', () => {
     expect(() => new MemberBucket(new Stack(), 'A', { ...plain, operatorAccount: '1111' })).toThrow('12 digits');
     expect(() => new MemberBucket(new Stack(), 'B', { ...plain, member: 'bank*' })).toThrow();
     expect(() => new MemberBucket(new Stack(), 'C', { ...plain, key: 'alias/mine' })).toThrow('full ARN');

@@ -42,13 +42,13 @@ if (own === undefined) throw new Error('there is no stack of deliveries');
 const template = Template.fromStack(own);
 
 describe('deliveries on AWS', () => {
-  test('are a protected stack of their own, and only where the config has members with accounts', () => {
+  test('get a separate protected stack, only if the config has members with accounts', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Delivery', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
     expect(appOf([{ id: 'bank-a', folder: './bank-a' }]).own).toBeUndefined();
   });
 
-  test('start every hour, and are found by their names', () => {
+  test('start every hour, and have fixed names', () => {
     template.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression: 'rate(1 hour)' });
     for (const name of ['ledgerhold-acme_Deliveries', 'ledgerhold-acme_Delivery']) {
       template.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: name });

@@ -81,7 +81,7 @@ describe('a node with fargate', () => {
     expect(sources?.['participant']).toMatchObject({ elsewhere: { kind: 'postgres' } });
   });
 
-  test('needs a vpc, and says so with the line', () => {
+  test('a missing vpc is reported with its line in the config', () => {
     expect(() => configWith('\n    fargate: {}')).toThrow('fargate needs vpc');
   });
 });

@@ -52,7 +52,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     expect(lambda?.['Properties'].VpcConfig).toEqual({ SubnetIds: vpc.subnets, SecurityGroupIds: vpc.securityGroups });
   });
 
-  test('has a secret for the copy, which one function writes, another makes current, and none reads', () => {
+  test('the copy’s secret is written by one function, promoted by another, and read by none', () => {
     const secrets = template.findResources('AWS::SecretsManager::Secret');
     expect(Object.values(secrets).map(({ Properties }) => Properties.Name)).toEqual(['ledgerhold/acme/master/keys']);
     expect(rightsTo({ Ref: Object.keys(secrets)[0] }).toSorted()).toEqual([

@@ -74,7 +74,7 @@ describe('a step', () => {
     return Object.keys(template.toJSON().Resources[id].Properties.Environment?.Variables ?? {});
   };
 
-  test('has the environment that its contract names, and runs on Node 24', () => {
+  test('gets the environment variables that it declares, and runs on Node 24', () => {
     for (const each of backup.steps.all) expect(new Set(environmentOf(each))).toEqual(new Set(each.step.env));
     const traced = { TracingConfig: { Mode: 'Active' } };
     const common = { Runtime: 'nodejs24.x', Architectures: ['arm64'], ...traced };
@@ -177,7 +177,7 @@ describe('the secret of a node', () => {
     });
   });
 
-  test('can be read by no role, and made current by one', () => {
+  test('no role can read it, and only one can change its current version', () => {
     const rights = Object.values(template.findResources('AWS::IAM::Policy'))
       .flatMap(({ Properties }) => Properties.PolicyDocument.Statement as Statement[])
       .filter(({ Resource }) => JSON.stringify(Resource).includes(JSON.stringify(arn())))
@@ -202,7 +202,7 @@ describe('the secret of a node', () => {
 });
 
 describe('the vault', () => {
-  test('keeps versions and locks, under a key of its own, closed to the public, and outlives the stack', () => {
+  test('is versioned, locked, private, encrypted with its own key, and outlives the stack', () => {
     template.hasResource('AWS::S3::Bucket', {
       DeletionPolicy: 'RetainExceptOnCreate',
       Properties: Match.objectLike({

@@ -134,7 +134,7 @@ describe('a folder that is changed after its check', () => {
   };
 
   test.each(['ledgerhold', 'ledgerhold/acme', 'ledgerhold/acme/bank-a'])(
-    'a link in the place of %s is refused by every put, of a delivery under way and of the next one',
+    'a symbolic link in place of %s is refused by the running delivery and the next',
     async (below) => {
       const { path, elsewhere, open, put, all, cleanup } = await fixture();
       const underWay = open();

@@ -96,7 +96,7 @@ describe('the users of a participant', () => {
     await expect(fetchUsersDocument(apiOf(other.origin), ports.now)).rejects.toMatchObject({ name: 'NotLedgerApi' });
   });
 
-  test('do not come from a list that never ends', async () => {
+  test('an endless list of users is refused', async () => {
     await using other = await serve(({ url = '' }, response) => {
       if (url.includes('participant-id')) response.end(JSON.stringify({ participantId: state.id }));
       else response.end(JSON.stringify({ identityProviderConfigs: [], users: [], nextPageToken: 'again' }));

@@ -116,7 +116,7 @@ describe('a participant restored to a time before its users were created', () =>
   });
   afterEach(async () => fresh[Symbol.asyncDispose]());
 
-  test('shows who is missing, and what was taken away since, and changes nothing', async () => {
+  test('a dry run shows missing users and rights removed since, and changes nothing', async () => {
     const { stdout } = await cli(...usersRestore('--dry-run'));
     expect(stdout).toContain(`  - user bob@example.com: CanActAs ${bob}, ParticipantAdmin\n`);
     expect(stdout).toContain(`  - right of user alice: CanActAs ${alice}\n`);
@@ -145,7 +145,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(restored.users.size).toBe(4);
   });
 
-  test('gets what is missing, and keeps what it has', async () => {
+  test('gets its missing users, and keeps the existing ones', async () => {
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2099-01-01T00:00:00Z' },
     ];
@@ -173,7 +173,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(restored.parties.size).toBe(0);
   });
 
-  test('has nothing to do the second time', async () => {
+  test('restoring the users a second time changes nothing', async () => {
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2099-01-01T00:00:00Z' },
     ];

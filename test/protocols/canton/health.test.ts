@@ -5,7 +5,7 @@ test.each([
   ['connected-synchronizer : Not Initialized'],
   ['connected-synchronizer : Failed(Disconnected from synchronizer)'],
   ['sequencer-connection-pool : Fatal(Closed)'],
-])('a node does not work if it says %s', (line) => {
+])('a node is unhealthy if it reports %s', (line) => {
   expect(findHealthProblem(`db-storage : Ok()\r\n${line}\r\nsequencer-client : Not Initialized`)).toBe(line);
 });
 

@@ -116,7 +116,7 @@ nodes:
     expect(fresh?.wallet.size).toBe(1);
   });
 
-  test('sends no password to an address that only the vault names', async () => {
+  test('sends no password to an address that is only in the vault, not in the config', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const headers: IncomingHttpHeaders[] = [];

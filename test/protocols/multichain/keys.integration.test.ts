@@ -35,7 +35,7 @@ const capture = async (node: MockMultiChainNode, more?: object): Promise<Stored>
 };
 
 describe('the address of a key', () => {
-  test('is the same for two implementations, whatever the chain writes it with', () => {
+  test('two implementations derive the same address, for any chain’s address format', () => {
     for (let n = 0; n < 20; n += 1) {
       const { chain, keys } = makeNetwork(1);
       const [key] = keys;
@@ -98,7 +98,7 @@ describe('backing up a wallet', () => {
     ['NotMultiChain', { fixed: { getblockchainparams: { 'chain-name': 'chain-1' } } }, {}],
     ['NotMultiChain', { fixed: { getinfo: 5 } }, {}],
     ['KeyOfOtherAddress', { fixed: { dumpprivkey: 'VEurfDfrJ87N8B8n7bUeLQQnLeJ56wek43afgY6wgrZMR2zL36wqhgAj' } }, {}],
-  ])('ends with %s, and stores nothing', async (name, options, more) => {
+  ])('fails with %s, and stores nothing', async (name, options, more) => {
     await using node = await startOwner(makeNetwork(3), options);
     const stored: Buffer[] = [];
     const error = await captureRejection(
@@ -261,7 +261,7 @@ describe('restoring keys', () => {
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 
-  test('gives its script to a multisig address that the node only watches', async () => {
+  test('imports the script of a multisig address that the node only watches', async () => {
     const network = makeNetwork(2);
     const members = network.keys.map(({ address }) => address);
     let address = '';
@@ -290,7 +290,7 @@ describe('restoring keys', () => {
     expect((await capture(node)).watchOnly).toEqual([{ address: watched }]);
   });
 
-  test('names the subscriptions that a node cannot have yet', async () => {
+  test('reports subscriptions that the node cannot have yet', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network, (old) => old.answer('subscribe', ['root', 'mail', 'gold']));
     const chain = { ...network.chain, streams: network.chain.streams.slice(0, 1), assets: [] };
@@ -361,7 +361,7 @@ describe('restoring keys', () => {
     expect([node.wallet.size, alone.wallet.size]).toEqual([0, 0]);
   });
 
-  test.each([42, 50])('is refused at block 45 beside a survivor with another branch of %d blocks', async (height) => {
+  test.each([42, 50])('is refused at block 45 if a surviving node has a fork of %d blocks', async (height) => {
     const network = makeNetwork(1);
     const bytes = await captured(network);
     await using node = await startNode({ chain: { ...network.chain, height: 45 }, password });
@@ -457,7 +457,7 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
     expect(parseKeysReading(stored[0] ?? Buffer.of())).toEqual(captured.reading);
   });
 
-  test('have also those of addresses that the node does not list', async () => {
+  test('include the keys of addresses that the node does not list', async () => {
     await using node = await startOwner({ chain, keys });
     const [, ...rest] = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
     await using other = await startOwner({ chain, keys }, { fixed: { listaddresses: rest } });

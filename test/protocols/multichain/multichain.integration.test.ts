@@ -34,7 +34,7 @@ test.each([
   ['whose password is on this machine', { auth: node.auth }, 'ARN'],
   ['without TLS at a public address', { rpc: 'http://node.example.com:6446' }, 'https'],
   ['whose wallet is captured from its disk too', { walletFolder: '/dev/shm' }, 'wallet-file and wallet-dump'],
-])('neither a config with `aws` nor a stack takes a node %s', (_, changes, result) => {
+])('both a config with `aws` and a stack refuse a node %s', (_, changes, result) => {
   const config = configOf({ ...deployable, ...changes });
   expect(() => buildBackupProps(Config.parse(config))).toThrow(
     expect.objectContaining({ name: 'NotOnAws', message: expect.stringContaining(result) }),

@@ -114,13 +114,13 @@ async function digests(root: string): Promise<Map<string, string>> {
 }
 
 describe('a stored data folder', () => {
-  test('reads the same whole and as a stream', async () => {
+  test('reads the same at once and as a stream', async () => {
     const archive = await archiveOf(await makeData());
     expect(await reader?.stream?.(inHalves(archive))).toEqual(reader?.(archive));
     expect(reader?.(archive)).toMatchObject({ status: 'known' });
   });
 
-  test('is unknown if it is cut', async () => {
+  test('a truncated archive is reported as unknown', async () => {
     const archive = (await archiveOf(await makeData())).subarray(0, -1000);
     expect(reader?.(archive)).toMatchObject({ status: 'unknown' });
     expect(await reader?.stream?.(inHalves(archive))).toMatchObject({ status: 'unknown' });

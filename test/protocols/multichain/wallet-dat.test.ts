@@ -15,7 +15,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
     return { keys, form, wallet };
   };
 
-  test('has every own address that the node gave a key for, and no reserve key', () => {
+  test('contains every address that the node has a key for, and no reserve key', () => {
     const { keys, form, wallet } = readRecording();
     const addresses = extractOwnedAddresses(wallet, form);
     expect(addresses).toHaveLength(200);

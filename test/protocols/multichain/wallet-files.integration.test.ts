@@ -22,7 +22,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
   test.each([
     [WALLET_FILE_CONTENT, 'backupwallet.wallet.dat', 'wallet-file'],
     [WALLET_DUMP_CONTENT, 'dumpwallet.txt', 'wallet-dump'],
-  ])('is known as %s, and unknown if it is cut anywhere', async (content, name, role) => {
+  ])('is recognized as %s, and is unknown if truncated anywhere', async (content, name, role) => {
     const bytes = await readFile(getRecordingPath(`multichain/files/${name}`));
     expect(read(content, bytes)).toMatchObject({ status: 'known', role });
     for (const length of [0, 30, 600, bytes.length >> 1, bytes.length - 1]) {
@@ -30,7 +30,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
     }
   });
 
-  test('is unknown if the node had no room for its end', async () => {
+  test('is unknown if the node ran out of disk space while writing it', async () => {
     const bytes = await readFile(getRecordingPath('multichain/files/dumpwallet-truncated.txt'));
     expect(read(WALLET_DUMP_CONTENT, bytes)).toMatchObject({ status: 'unknown' });
   });
@@ -43,7 +43,7 @@ describe('backing up the node’s own wallet export', () => {
   });
   afterEach(() => rm(folder, { recursive: true, force: true }));
 
-  test.each([0, 1])('removes it afterwards, and what a killed run has left (file %s)', async (which) => {
+  test.each([0, 1])('removes the export afterwards, and a killed run’s leftovers (file %s)', async (which) => {
     await using node = await startOwner(makeNetwork(2));
     const file = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }))[which];
     if (file === undefined) throw new Error('no file');

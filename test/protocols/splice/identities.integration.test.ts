@@ -58,7 +58,7 @@ describe('fetchIdentities', () => {
     expect(await factsOf(buildKmsDump())).toMatchObject({ class: 'kms', kmsKeys });
   });
 
-  test('takes a key whose name is null', async () => {
+  test('accepts a key whose name is null', async () => {
     for (const dump of [buildIdentitiesDump(), buildKmsDump()]) {
       const [first, ...others] = dump.keys;
       expect(await factsOf({ ...dump, keys: [{ ...first, name: null }, ...others] })).toMatchObject({ keys: 3 });
@@ -158,7 +158,7 @@ describe('fetchIdentities', () => {
     ],
     ['40 MB', (_, response) => void response.end(Buffer.alloc(40_000_000)), 'BodyTooLarge', 'violation'],
   ] satisfies [string, RequestListener, string, string][])(
-    '%s is a named error that quotes nothing',
+    '%s is a named error that does not print the response',
     async (_, handler, name, kind) => {
       expect(await outcomeOf(handler)).toMatchObject({ name, kind });
     },
@@ -178,7 +178,7 @@ describe('fetchIdentities', () => {
     expect(error).toMatchObject({ name: 'RequestTimedOut', kind: 'external' });
   });
 
-  test('another participant than the registered one is refused, and both are named', async () => {
+  test('a participant other than the registered one is refused, with both ids', async () => {
     const error = await outcomeOf(answering(buildIdentitiesDump('mallory')), {}, buildParticipantId('alice'));
     expect(error).toMatchObject({ name: 'ForeignParticipant', kind: 'violation' });
     expect(error.message).toContain(buildParticipantId('mallory'));
@@ -226,7 +226,7 @@ describe('captureIdentities', () => {
     });
   });
 
-  test('never stores what is not valid', async () => {
+  test('never stores invalid identities', async () => {
     await using server = await serve(answering({ ...buildIdentitiesDump(), keys: [] }));
     const store = () => Promise.reject(new Error('stored'));
     await expect(captureIdentities(sourceAt(server), callsTo(server), store)).rejects.toMatchObject({

@@ -105,7 +105,7 @@ describe('describeSynchronizerChange', () => {
     ['the backup does not tell', {}, now],
     ['the backup could not be told', set('unavailable: Scan answered 503'), now],
     ['Scan does not answer', set('1'), { ...now, serial: 'unavailable: HostUnreachable' }],
-  ])('says nothing where %s', (_, facts, scan) => {
+  ])('reports no change if %s', (_, facts, scan) => {
     expect(describeSynchronizerChange(facts, scan)).toBeUndefined();
   });
 });

@@ -138,7 +138,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
   describe('after a loss', () => {
     beforeEach(installNode);
 
-    test('`check` restores an empty or damaged database, and keeps what was left of it', async () => {
+    test('`check` restores an empty or damaged database, and keeps the damaged file', async () => {
       const file = join(getFolder('old'), 'lightningd.sqlite3');
       for (const damage of DAMAGES) {
         await old.stop();
@@ -181,7 +181,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a node that has moved without its spool does not spool beside its database', async () => {
+    test('a node moved without its spool does not create one on its database’s disk', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await old.stop();
@@ -203,7 +203,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await paid;
     });
 
-    test('a restore takes only the spool that the node used last', async () => {
+    test('a restore accepts only the spool that the node used last', async () => {
       using first = new OtherDisk();
       using second = new OtherDisk();
       await addSpool(first);

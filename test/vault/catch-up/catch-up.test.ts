@@ -203,7 +203,7 @@ describe('an older vault', () => {
       return { vault, second };
     }
 
-    test.each([false, true])('replaces what is left of it there (expired: %s)', async (isExpired) => {
+    test.each([false, true])('replaces the backup’s leftover files there (expired: %s)', async (isExpired) => {
       const { vault, second } = await createInterruptedCopy({ isExpired });
       await copyMissingVaultObjects(vault, second, { janitor: second });
       expect(await verify(second)).toMatchObject({ status: 'proven', sets: [{}, { expired: false }] });
@@ -272,7 +272,7 @@ describe('an older vault', () => {
     await expect(plan(vault, onOldBranch)).rejects.toMatchObject({ name: 'CopyOnOldBranch' });
   });
 
-  test('takes nothing that an unknown key has signed', async () => {
+  test('copies nothing that an unknown key has signed', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], healthy, generateKeys());
     await expect(plan(vault, second)).rejects.toThrow('an unknown key');

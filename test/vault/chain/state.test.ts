@@ -55,7 +55,7 @@ async function readWithoutSummaries(vault: CountingVault) {
   return readChainState(copy, node);
 }
 
-test('the state and a backup take about as many requests after ten times as many runs', async () => {
+test('reading a chain’s state and backing it up take about as many requests after ten times as many runs', async () => {
   const count = async (original: CountingVault, runs: number) => {
     const vault = original.copy();
     return {

@@ -265,7 +265,7 @@ describe('two vaults', () => {
   });
 });
 
-test('the last whole backup in the second vault expires only when a newer one is whole there', async () => {
+test('the second vault’s last complete backup expires only when it has a newer complete one', async () => {
   const from = await vaultOf(1);
   const to = new MemoryVault();
   await copyMissingVaultObjects(from, to);

@@ -95,7 +95,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(held('bank-b')).toEqual(shared());
   });
 
-  test('each is reported as soon as its delivery has ended, also one that could not begin', async () => {
+  test('each member is reported as soon as its delivery ends, even if it could not start', async () => {
     const { vault, history, join, run, storeOf } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));

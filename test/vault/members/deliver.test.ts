@@ -80,7 +80,7 @@ describe('delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('brings 10,000 files with a manifest each within an hour, if a copy takes 0.5 s and any other call 0.05', async () => {
+  test('delivers 10,000 files with a manifest each within an hour, at 0.5 s per copy and 0.05 s per other call', async () => {
     const { history, join, storeOf, vault, registry } = createDeliveryFixture();
     for (let n = 0; n < 100; n++) await history.seal(bytes(String(n)));
     await join('bank-a');

@@ -22,7 +22,7 @@ describe('the registry of members', () => {
   });
 
   test.each(['edited', 'moved', 'truncated'])(
-    'a version that was %s is named, and nothing is delivered there',
+    'a version that was %s is reported, and nothing is delivered to that member',
     async (how) => {
       const { vault, join, run, history, held, shared } = createDeliveryFixture();
       await history.seal(bytes('a'));

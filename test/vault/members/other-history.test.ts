@@ -195,7 +195,7 @@ describe('a copy that is newer than the vault', () => {
     expect(now.held('bank-b').filter((key) => key.startsWith('chain/'))).toEqual([]);
   });
 
-  test('is found without a delivery, also before the vault has made a run of its own', async () => {
+  test('is detected without a delivery, even before the vault’s first own run', async () => {
     const { now, store } = await setBack('everything');
     const member = (await readMember(now.vault, 'bank-a'))?.value as Member;
     const found = await findRunsOnlyAtMember(now.vault, member, store, AbortSignal.any([]));

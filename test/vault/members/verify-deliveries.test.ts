@@ -310,7 +310,7 @@ describe('what members were given', () => {
     ]);
   });
 
-  test('is unknown without a key, and refused under another one, in few words however many there are', async () => {
+  test('the result is unknown without a key, and fails briefly with a wrong one', async () => {
     const without = await prove(fixture.vault, { publicKeys: [] });
     expect([codes(without), without.members[0]?.status]).toEqual([['NO_PUBLIC_KEY'], 'unknown']);
     const other = await prove(fixture.vault, { publicKeys: [await createToySigner().publicKeyPem()] });

@@ -193,7 +193,7 @@ describe('the RPO', () => {
 });
 
 describe('encryption and the second copy', () => {
-  test('one plain backup is named', async () => {
+  test('a single unencrypted backup is reported', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([0], ['zstd']);
     await fixture.backUp([4], ['zstd', 'kms-envelope-v1']);

@@ -214,7 +214,7 @@ describe('retention of backups with RDS snapshots', () => {
   });
 });
 
-test('a snapshot is ours by its name and by its tags, never by one of them alone', async () => {
+test('a snapshot counts as ours only if both its name and its tags match', async () => {
   const { rds, janitor } = await withSets(at(1));
   expect(await janitor.list('toy-1')).toHaveLength(2);
   const id = [...rds.state.snapshots.keys()][0] ?? '';

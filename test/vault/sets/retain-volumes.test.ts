@@ -78,7 +78,7 @@ async function withSets(...days: number[]) {
 }
 
 describe('retention of backups with volume snapshots', () => {
-  test('deletes the snapshots of what no rule keeps, and no others', async () => {
+  test('deletes the snapshots of backups that no rule keeps, and no others', async () => {
     const { vault, cluster, plan, ports, slots } = await withSets(1, 2, 3);
     const [first] = cluster.keys();
     cluster.set('toys/by-hand', { kind: 'volume', id: 'toys/by-hand', isReady: true, slot: 'slot-1', fence: 1 });

@@ -32,7 +32,7 @@ const proof = (vault: MemoryVault) =>
   verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
 
 describe('retention of a node', () => {
-  test('expires what no rule keeps, says why, and leaves a vault that verifies', async () => {
+  test('expires the backups that no rule keeps, with reasons, and the vault still verifies', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const plan = await planRetention(question(vault, 2));
     expect(plan.sets.map(({ set, keep }) => [set.stored.id, keep])).toEqual([

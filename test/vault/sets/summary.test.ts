@@ -115,7 +115,7 @@ describe('a summary is ignored', () => {
     expect(await readRetentionSummary(vault, node)).toBeUndefined();
   });
 
-  test('retention ignores the summary in a copied vault, which may still have the deleted files', async () => {
+  test('in a copied vault, retention lists the files itself, since deleted ones may still be there', async () => {
     const vault = Object.assign(small.copy(), { url: 'memory:copy' });
     const [artifact] = (await readManifest(vault, node, 5))?.value.components[0]?.artifacts ?? [];
     vault.overwrite(artifact?.key ?? '', Buffer.alloc(artifact?.size ?? 0));

@@ -26,7 +26,7 @@ async function readThrough(change: (bytes: Uint8Array) => Iterable<Uint8Array>):
   return outcomes;
 }
 
-test('a whole file and a cut one are reported; a key that the operator has not given is not', async () => {
+test('intact and truncated files are recorded, but a missing decryption key is not', async () => {
   expect(await readThrough((bytes) => [bytes])).toEqual(['whole']);
   expect(await readThrough((bytes) => [bytes.subarray(0, 200_000)])).toEqual(['damaged']);
 });

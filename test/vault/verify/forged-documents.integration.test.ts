@@ -423,7 +423,7 @@ test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
 );
 
 describe('a vault of a newer format', () => {
-  test('is unknown as a whole if its layout is not version 1', async () => {
+  test('the whole vault is unknown if its layout is not version 1', async () => {
     const vault = await changed((objects) => {
       objects.set('format.json', Buffer.from('{"format":"ledgerhold/vault/2","network":"acme"}'));
     });

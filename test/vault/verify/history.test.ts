@@ -43,7 +43,7 @@ describe('the history of a chain', () => {
     expect((await prove(fixture.vault, { expectHead: report.heads[0]?.sha256 })).status).toBe('proven');
   });
 
-  test('is unknown without a key, and refused under another one', async () => {
+  test('is unknown without a key, and fails with a wrong one', async () => {
     expect((await prove(fixture.vault, { publicKeys: [] })).status).toBe('unknown');
     const other = await prove(fixture.vault, { publicKeys: [generateKeys().publicKey] });
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');

@@ -39,7 +39,7 @@ describe('verify', () => {
     expect((await prove(vault, undefined)).status).toBe('unknown');
   });
 
-  test('refuses signatures by a key that the given one does not vouch for', async () => {
+  test('refuses signatures by a key that the given key has not endorsed', async () => {
     const { vault } = await threeSets();
     const report = await prove(vault, generateKeys());
     expect(report.status).toBe('violated');

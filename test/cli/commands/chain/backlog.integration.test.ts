@@ -95,7 +95,7 @@ describe('the RPO of a chain', () => {
   test.each([
     ['a validator', () => [at(17), at(9)], 'bank-1 stands still'],
     ['the monitor', () => [at(9), at(17)], 'the monitor stays at block 9'],
-  ])('counts from the first block that %s holds back', async (_, nodes, text) => {
+  ])('data loss counts from the first block that %s holds back', async (_, nodes, text) => {
     await network.start(nodes());
     const served = await network.run(12, 'serve', '--once');
     expect(served.stderr).toContain(`blocks 10 to 17 are not backed up; ${text}`);

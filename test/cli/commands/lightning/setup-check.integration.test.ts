@@ -124,7 +124,7 @@ describe('lightning setup and check', () => {
     expect(readFileSync(join(folder, SETTINGS_FILE), 'utf8')).toBe('{"node":');
   });
 
-  test('check lets a new node start, and one that has the newest version', async () => {
+  test('check lets a new node start, and also one with the newest database version', async () => {
     await setUp();
     expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
@@ -182,7 +182,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('check refuses a node that was restored elsewhere, and names one that is ahead of the restored one', async () => {
+  test('check refuses a node that was restored elsewhere, and reports one that is ahead of the restored one', async () => {
     await setUp();
     await store(3);
     const { replica: address, ...own } = await readSettings(folder);

@@ -91,7 +91,7 @@ test('a member without a config gets a template, registers, receives, pauses and
   expect(await member('resume')).toMatchObject({ exit: 5, error: { remedy: expect.stringMatching(/member status/) } });
 });
 
-test('the template names the role of an operator in a further Region', async () => {
+test('the template admits the delivery role of an operator in another Region', async () => {
   Object.assign(api.ports, { namedRegion: 'eu-north-1' });
   expect(await member('template', '--for', 'cdk')).toMatchObject({
     role: expect.stringMatching(/eu-north-1_Delivery$/),

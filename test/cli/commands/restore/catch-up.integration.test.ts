@@ -58,7 +58,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true, force: true }));
 
-test('verify finds a vault that has forked from its second vault, and catch-up ends that', async () => {
+test('verify detects that the vault has diverged from the second vault, and catch-up repairs it', async () => {
   await forkFromSecondVault();
   expect(await run('verify')).toMatchObject({ exit: 1, findings: [{ code: 'VAULT_BEHIND' }] });
   const before = await listFiles('vault');
@@ -70,7 +70,7 @@ test('verify finds a vault that has forked from its second vault, and catch-up e
   expect(await run('catch-up')).toMatchObject({ exit: 0, code: 'UP_TO_DATE' });
 });
 
-test('a changed file in the second vault fails verify, and catch-up takes nothing from there', async () => {
+test('a changed file in the second vault fails verify, and catch-up copies nothing from there', async () => {
   await forkFromSecondVault();
   const file = join(
     cwd,
@@ -102,7 +102,7 @@ test('a member that is ahead gets nothing and stays active, and the vault catche
   expect(await run('verify', '--all')).toMatchObject({ exit: 0, chains: [{ head: { number: 7 } }] });
 });
 
-test('without a copy, catch-up asks for one', async () => {
+test('catch-up fails if there is no copy to catch up from', async () => {
   expect(await run('catch-up')).toMatchObject({ exit: 2 });
   expect(await run('catch-up', '--from', './nothing')).toMatchObject({ exit: 2 });
 });

@@ -148,7 +148,7 @@ describe('restore plan of a chain', () => {
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
   });
 
-  test('without a public key is refused as unknown, unless that is accepted', async () => {
+  test('without a public key, the plan is refused unless that risk is accepted', async () => {
     const args = ['restore', 'plan', '--vault', 'vault', '--client', 'geth'];
     expect((await cli(args)).exit).toBe(3);
     const accepted = await cli([...args, '--accept', 'unproven', '--out', 'accepted.json']);
@@ -264,7 +264,7 @@ describe('restore apply of a chain', () => {
     expect([exit, json()]).toMatchObject([5, { error: { name: 'PlanOutdated' } }]);
   });
 
-  test('ends the client when it is interrupted, and leaves the folder empty', async () => {
+  test('an interruption stops the client, and leaves the folder empty', async () => {
     await plan('vault', 'interrupted.json');
     const before = (await client.verbs()).length;
     const args = ['restore', 'apply', 'interrupted.json', '--to', 'interrupted', '--public-key', 'public-key.pem'];
@@ -285,7 +285,7 @@ describe('restore apply of a chain', () => {
     expect(left).toEqual([]);
   });
 
-  test('says that the client is missing before anything is made', async () => {
+  test('reports a missing client before anything is created', async () => {
     const args = ['restore', 'apply', 'good.json', '--to', 'none', '--public-key', 'public-key.pem'];
     const { exit, json } = await cli([...args, '--genesis', 'genesis.json', '--binary', './no-such-client']);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'ClientMissing' } }]);

@@ -205,7 +205,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
 
-  test('the plan for the network names only members outside the config, and what a new server needs', async () => {
+  test('the network plan warns only of members outside the config, and lists what a new server needs', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     const { stdout } = await plan('--lost', 'sync', 'bank', '--out', 'night');
     for (const text of [stdout, await readFile(join(folder, 'night/runbook.md'), 'utf8')]) {

@@ -36,7 +36,7 @@ describe('restore plan after the loss of a Region', () => {
   const cli = (...args: readonly string[]) =>
     fixture.network.cli(['restore', ...args, '--config', 'there.yaml', '--public-key', 'public-key.pem']);
 
-  test('lists at once what the config must name, for all nodes, and writes nothing', async () => {
+  test('lists all missing config settings at once, and writes nothing', async () => {
     await fixture.lose();
     const refused = await cli('plan', '--node', 'bank', '--out', 'refused.json', '--json');
     expect(refused).toMatchObject({ exit: 2 });

@@ -79,7 +79,7 @@ describe('restore plan --at', () => {
     await expect(readFile(join(network.folder, 'refused'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('apply refuses a network’s plan, and check finds it beside a node’s', async () => {
+  test('`restore apply` refuses a network plan, and `restore check` finds it next to a node’s plan', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', 'latest', '--out', 'other']);
     const [{ file } = { file: '' }] = NetworkPlan.parse(json['plan']).restores;
     const applied = await network.cli(['restore', 'apply', 'other/network.json', '--fenced']);

@@ -305,7 +305,7 @@ describe('other nodes and copies', () => {
     expect(lost).toMatchObject({ node: 'consortium', head: { number: 9 } });
   });
 
-  test('a node of the config that comes back on another branch after the plan stops apply', async () => {
+  test('apply stops if a configured node reappears on another fork after the plan was made', async () => {
     expect((await plan()).conflicts).toEqual([]);
     await configure(await startNode(await extendChain(chain, 8, buildBranch(5, 2))));
     expect(await apply()).toMatchObject({

@@ -98,7 +98,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await cli(['drill', '--stay', '5 minutes'])).toMatchObject({ status: 2, json: { code: 'USAGE_ERROR' } });
   });
 
-  test('a plan says why it could not ask the server', async () => {
+  test('a plan says why it could not query the database server', async () => {
     const url = Object.assign(new URL(fixture.env['PARTICIPANT_DB_URL'] ?? ''), { password: 'wrong' }).href;
     const planned = await fixture.run(['restore', 'plan', '--out', 'unasked.json'], { PARTICIPANT_DB_URL: url });
     expect(planned.json['plan']).toMatchObject({

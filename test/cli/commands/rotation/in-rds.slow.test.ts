@@ -215,7 +215,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     expect(stderr).toContain(`warning: ${FIRST} is not new: bank had it at`);
   });
 
-  test('names what to correct if the database is not in RDS', async () => {
+  test('says what to fix if the database is not in RDS', async () => {
     await configure(undefined, 'misspelt-db');
     expect(await json('rotation', 'status')).toMatchObject({
       exit: 1,

@@ -97,7 +97,7 @@ ${more}`,
     expect(await setsNow()).toBe(0);
   });
 
-  test('answers SAFE_TO_REVOKE once both vaults have the key, until the node gets another one', async () => {
+  test('answers SAFE_TO_REVOKE once both vaults have the new key, until the node gets another', async () => {
     expect(await json('rotation', 'status')).toMatchObject({ exit: 1, code: 'NO_ROTATION' });
     await addKey(NEW_KEY);
     const begun = await json('rotation', 'begin', '--key', `${NEW_KEY.slice(0, 16)}...`);

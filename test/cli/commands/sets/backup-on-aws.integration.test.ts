@@ -133,7 +133,7 @@ describe('backup of a node that is deployed', () => {
     expect([exit, json()['code']]).toEqual([4, 'EXECUTION_ABORTED']);
   });
 
-  test('leaves the run going on Ctrl-C, and says so', async () => {
+  test('Ctrl-C leaves the run going on AWS, and says so', async () => {
     let interrupt: (signal: TerminationSignal) => void = () => {};
     on.fake.onStart = () => setTimeout(() => interrupt('SIGINT'), 300);
     const { exit, json } = await cli(['backup'], (send) => {

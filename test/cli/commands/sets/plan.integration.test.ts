@@ -36,7 +36,7 @@ test('on AWS, commands that need the vault say how to add it to the config', asy
   }
 });
 
-test('without `aws` the vault has to be named', async () => {
+test('without `aws`, the config must name a vault', async () => {
   for (const verb of ['plan', 'backup']) {
     const { exit, stderr } = await run(verb, '');
     expect(exit).toBe(2);

@@ -72,7 +72,7 @@ nodes:
     await rm(folder, { recursive: true, force: true });
   });
 
-  test('is refused while somebody may write to it, and no snapshot is left', async () => {
+  test('is refused while a client can write to it, and no snapshot is left', async () => {
     const before = await snapshots();
     const writer = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const { json } = await cli('backup');

@@ -185,7 +185,7 @@ describe('a file stored in chunks', () => {
     expect([...vault.objects.keys()]).toEqual([]);
   });
 
-  test('arrives whole in a second vault', async () => {
+  test('is copied completely to a second vault', async () => {
     const vault = new MemoryVault();
     const second = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });

@@ -201,7 +201,7 @@ describe('a run over a chain', () => {
     expect(agreement?.value.orphaned.map(({ now }) => now)).toEqual([hashes[7], hashes[9]]);
   });
 
-  test('a node that is behind the history changes nothing', async () => {
+  test('a node that is behind the saved blocks changes nothing', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = { blocks: it.node.chain.blocks.slice(0, 7), hashes: it.node.chain.hashes.slice(0, 7) };

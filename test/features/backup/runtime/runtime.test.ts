@@ -270,7 +270,7 @@ describe('an abort', () => {
     expect(log).toEqual(['> a', '< a', 'tell']);
   });
 
-  test('ends a Wait at once', async () => {
+  test('interrupts a Wait state at once', async () => {
     const States = { W: { Type: 'Wait', SecondsPath: '$.s', Next: 'A' }, A: task('a', { End: true }) };
     const stop = new AbortController();
     const run = createLocalWorkflowRuntime({ definition: machine('W', States), steps: steps({ a: () => 1 }) });

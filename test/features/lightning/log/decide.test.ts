@@ -30,7 +30,7 @@ describe('what a log does with a write', () => {
     );
   });
 
-  test('the same write again changes nothing, also after PRAGMAs', () => {
+  test('repeating the same write changes nothing, even after PRAGMAs', () => {
     const newest = { version: 7, write: 'written', record: 'pragmas' };
     expect(classifyWrite(newest, { version: 7, digest: 'written', isPragmaOnly: false })).toBe('repeat');
     expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');

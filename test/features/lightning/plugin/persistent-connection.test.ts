@@ -42,7 +42,7 @@ describe('the connection to a replica', () => {
     for (let left = 20; left > 0; left -= 1) await turn();
   };
 
-  test('is opened by the first write, and again when it ends, without another write', async () => {
+  test('is opened by the first write, and reopened automatically when it closes', async () => {
     await turns();
     expect(ends).toHaveLength(0);
     await kept.append(write(1));

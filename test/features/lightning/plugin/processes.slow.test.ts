@@ -43,7 +43,7 @@ describe('the plugin, its worker and a replica', () => {
     expect(dumpDatabaseContents(restored)).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('SIGKILL to the plugin within a change ends the node, too, without a commit', async () => {
+  test('killing the plugin during a change also stops the node, without a commit', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     const worker = await pollUntilDefined(() => plugin.workerId(), 'a worker');

@@ -51,7 +51,7 @@ describe('a replica', () => {
     await expect(replica.connect({ pin: '00' })).rejects.toMatchObject({ name: 'OtherReplica' });
   });
 
-  test('refuses a second node with the same name while the first one lives', async () => {
+  test('refuses a second node with the same name while the first is connected', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await expect(replica.connect()).rejects.toThrow(/another node is connected as alice/);

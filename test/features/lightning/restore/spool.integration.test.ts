@@ -81,7 +81,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2 });
   });
 
-  test('takes the replica’s state if the spool is there and empty', async () => {
+  test('restores the replica’s state if the spool is empty', async () => {
     spool();
     bringSpool();
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED });

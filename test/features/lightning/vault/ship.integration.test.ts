@@ -63,7 +63,7 @@ async function statesIn(vault: MemoryVault): Promise<unknown[]> {
 }
 
 describe('a vault beside a replica', () => {
-  test('gets every change that was acknowledged, and gives the same database back', async () => {
+  test('receives every acknowledged change, and restores the same database', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     expect(await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();

@@ -12,7 +12,7 @@ test.each([
   ['[go](http://x)', String.raw`[go\](http://x)`],
   ['*a* __b__', String.raw`\*a\* \_\_b__`],
   ['my_app, by `cp <a> *`', 'my_app, by `cp <a> *`'],
-])('the name %j stays text in one cell', (name, cell) => {
+])('the name %j stays plain text in one Markdown table cell', (name, cell) => {
   expect(joinRunbookLines([formatTableRow('app', name)])).toBe(`| app | ${cell} |\n`);
 });
 

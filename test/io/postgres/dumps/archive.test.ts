@@ -153,14 +153,14 @@ describe('a custom-format dump', () => {
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(UnsupportedDump);
   });
 
-  test('in another encoding than UTF-8 is unknown where rows are asked for', async () => {
+  test('rows cannot be read from a dump that is not UTF-8, and the result is unknown', async () => {
     const entries = shelf.entries.map((entry) =>
       entry.kind === 'ENCODING' ? { ...entry, sql: "SET client_encoding = 'LATIN1';\n" } : entry,
     );
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(/not UTF-8.*LATIN1/);
   });
 
-  test('compares whole numbers as numbers, and all else by its bytes', async () => {
+  test('compares integers numerically, and everything else by bytes', async () => {
     const rows = (row: object) => [{ schema: 'app', status: 'rows', rows: [row] }];
     const largest = async (max: string) =>
       (await read(writeArchive(shelf), [{ table: 'box', columns: [], max }])).facts;
@@ -168,7 +168,7 @@ describe('a custom-format dump', () => {
     expect(await largest('name')).toEqual({ box: rows({ name: 'ünï\\' }) });
   });
 
-  test('names a column that a table does not have', async () => {
+  test('reports a requested column that the table lacks', async () => {
     const { facts } = await read(writeArchive(shelf), [{ table: 'box', columns: ['id', 'colour'] }]);
     expect(facts).toEqual({ box: [{ schema: 'app', status: 'no-such-column', column: 'colour' }] });
   });

@@ -100,7 +100,7 @@ test.each([
   expect(reading).toMatchObject({ summary: { bytes }, facts: { event: [{ status: 'rows', rows }] } });
 });
 
-test('a dump for the vault is refused if one bit has changed in a table that shows no position', async () => {
+test('an imported dump is refused if one bit has changed, even in a table without positions', async () => {
   const file = join(folder, 'given');
   const bytes = archive('gzip');
   const options = { queries: [], environment: process.env, signal: new AbortController().signal };

@@ -20,7 +20,7 @@ describe('a dump beyond the limits', () => {
     expect([read, rows.hasEnded()]).toEqual([['7'], true]);
   });
 
-  test('is refused for an INSERT without an end', () => {
+  test('an endless INSERT is refused', () => {
     expect(() => TOO_LONG.map(createInsertRowReader(() => {}).feed)).toThrow('more than 67108864 bytes');
   });
 

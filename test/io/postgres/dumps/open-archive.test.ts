@@ -39,11 +39,14 @@ describe('an opened archive', () => {
     }
   });
 
-  test.each(['none', 'gzip', 'zstd'] as const)('is damaged if it ends at any byte (%s)', async (compression) => {
-    const whole = writeArchive({ minor: 16, compression, entries });
-    for (let length = 0; length < whole.length; length += 3)
-      await expect(readBlocks(whole.subarray(0, length), 200)).rejects.toMatchObject({ name: 'DumpDamaged' });
-  });
+  test.each(['none', 'gzip', 'zstd'] as const)(
+    'is damaged if it is truncated at any byte (%s)',
+    async (compression) => {
+      const whole = writeArchive({ minor: 16, compression, entries });
+      for (let length = 0; length < whole.length; length += 3)
+        await expect(readBlocks(whole.subarray(0, length), 200)).rejects.toMatchObject({ name: 'DumpDamaged' });
+    },
+  );
 
   test('releases its source even if reading stops early', async () => {
     let open = true;

@@ -108,7 +108,7 @@ describe('a plain SQL dump', () => {
     }
   });
 
-  test('reads an INSERT whose value is as large as a message of Canton may be', async () => {
+  test('reads an INSERT with a value as large as Canton’s largest message', async () => {
     const data = INSERTS.replace('one', `\\x${'ab'.repeat(10_000_000)}`);
     const { facts } = await read(HEAD + data + TAIL, [{ table: 'Box "1', columns: ['id'] }], 1_000_000);
     expect(facts['Box "1']).toMatchObject([{ rows: [{ id: '1' }, { id: '2' }, { id: '3' }] }]);

@@ -84,7 +84,7 @@ describe('what a restore will leave out', () => {
     expect(predictOmissions(all, none, facts(false)).missing).toEqual([]);
   });
 
-  test('asks nobody to join pg_database_owner, which cannot have members', () => {
+  test('never advises joining pg_database_owner, which cannot have members', () => {
     const grant = { owner: 'pg_database_owner', sql: 'GRANT USAGE ON SCHEMA public TO postgres;\n' };
     const roles = ['node', 'postgres', 'pg_database_owner'];
     const lines = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
@@ -112,7 +112,7 @@ COMMENT ON VIEW map IS 'x';`,
     ]);
   });
 
-  test('has the settings and default permissions that the user may not give', () => {
+  test('lists the settings and default privileges that the user may not apply', () => {
     const statements = [
       'ALTER DATABASE old SET "DateStyle" TO \'ISO\';',
       "ALTER DATABASE old SET log_statement TO 'ddl';",

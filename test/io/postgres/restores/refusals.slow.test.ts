@@ -100,7 +100,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     },
   );
 
-  test('passes a restore test if only the temporary server’s roles cause the refusal', async () => {
+  test('passes a restore test if the refusal is only due to roles that the test server lacks', async () => {
     const dump = await dumpNewDatabase(
       'roles',
       `CREATE ROLE reader; CREATE TABLE box (name text); CREATE POLICY own ON box TO reader USING (true);

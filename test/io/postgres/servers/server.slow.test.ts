@@ -43,7 +43,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(server.port)).toBe(false);
   });
 
-  test('lets nobody in without the password', async () => {
+  test('refuses connections without the password', async () => {
     const server = await startThrowawayPostgres();
     try {
       await expect(ask(server.url('postgres').replace(server.password, 'wrong'), 'SELECT 1')).rejects.toThrow(

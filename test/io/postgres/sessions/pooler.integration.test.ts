@@ -57,7 +57,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
     }
   });
 
-  test('a locked table is named with its holder, also behind a command', async () => {
+  test('reports who holds a lock on a table, also through a `via` command', async () => {
     const holder = await connectPostgres(server.url('postgres'));
     await holder.query("CREATE TABLE other (); CREATE TABLE offsets (); SET application_name = 'migration'");
     const { pid } = (await holder.query('SELECT pg_backend_pid() AS pid')).rows[0];

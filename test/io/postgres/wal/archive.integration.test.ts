@@ -23,7 +23,7 @@ describe('an archive of pgBackRest', () => {
     );
   }
 
-  test('reaches from its first good backup to its last commit, also across folders', async () => {
+  test('covers the time from its first good backup to its last commit, across folders', async () => {
     const archive = await read({
       backups: [{ ...backup('1:4093', 5), error: true }, backup('1:4094', 10)],
       segments: { '1:4093': [], '1:4094': [], '1:4095': [at(20)], '1:4096': [at(30), at(40.5)], '1:4097': [] },
@@ -59,7 +59,7 @@ describe('an archive of pgBackRest', () => {
       expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
     });
 
-    test('does not fill a gap of the new timeline with a file of the old one', async () => {
+    test('does not fill a gap in the new timeline with a WAL file from the old one', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:5': [at(80)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);
     });

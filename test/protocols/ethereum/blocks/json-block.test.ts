@@ -81,7 +81,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(() => rebuild(json, [ommers[0], { ...ommers[1], timestamp: '0x5' }])).toThrow('its ommers hash is');
   });
 
-  test('takes the parity of a signature from v where that is all that is shown', async () => {
+  test('derives a signature’s parity from v if nothing else is given', async () => {
     const { bytes, json } = await oneOf({ transactions: [typed(2, [...FEES, ...SIGNED])] });
     const [{ yParity: _, ...shown } = {}] = json['transactions'] as Record<string, unknown>[];
     expect(rebuild({ ...json, transactions: [shown] }, [])).toEqual(Uint8Array.from(bytes));

@@ -17,7 +17,7 @@ const { item } = fc.letrec<{ item: Input }>((tie) => ({
 }));
 
 describe('an item of RLP', () => {
-  test('ends where another encoder ended it, and its contents begin where they do', () => {
+  test('its boundaries match another encoder’s', () => {
     fc.assert(
       fc.property(item, fc.uint8Array({ maxLength: 3 }), (value, after) => {
         const encoded = RLP.encode(value);

@@ -64,7 +64,7 @@ describe('an era archive', () => {
     expect(problems(await verify(name, change(bytes)))).toContain(text);
   });
 
-  test('with the name of another one is damaged', async () => {
+  test('an archive under another archive’s name is damaged', async () => {
     expect(problems(await verify('mainnet-00000-00000000.era1', archive('.era1').bytes))).toContain('by its name');
   });
 });

@@ -18,7 +18,7 @@ describe('the address of a node', () => {
     expect(toRpcEndpoint({ name: 'n', url })).toEqual({ name: 'n', url: called, authorization: basic(credentials) });
   });
 
-  test('goes with credentials that stand beside it', () => {
+  test('may be combined with separately configured credentials', () => {
     const url = 'http://127.0.0.1:8545/x@y';
     expect(toRpcEndpoint({ name: 'n', url })).toEqual({ name: 'n', url });
     expect(toRpcEndpoint({ name: 'n', url, auth: { user: 'ü', password: ':' } }).authorization).toBe(basic('ü::'));

@@ -84,7 +84,7 @@ describe('reading blocks from a node', () => {
     expect(watched.pauses).toEqual([]);
   });
 
-  test('come one by one, from the first to the last that was asked for', async () => {
+  test('blocks arrive one by one, in the requested range', async () => {
     await using watched = await fixture();
     expect(await read(watched, 17, 17)).toBe(1);
     expect(await read(watched, 200, LAST)).toBe(100);
@@ -129,7 +129,7 @@ describe('reading blocks from a node', () => {
     ['answers 503', {}, [{ status: 503 }, { status: 429 }]],
     ['is silent once', {}, ['silence']],
     ['stalls in the middle of an answer', {}, ['stall']],
-  ])('come whole from a node that %s', async (_, options, faults) => {
+  ])('blocks arrive complete from a node that %s', async (_, options, faults) => {
     const hangs = faults.some((fault) => fault === 'silence' || fault === 'stall');
     await using watched = await fixture({ ...options, silenceMs: 30_000 }, hangs ? { totalMs: 2_000 } : {});
     await read(watched, 0, 0);
@@ -203,7 +203,7 @@ describe('a faulty node', () => {
     ['NotJsonRpc', 'left out', 'node-1 does not speak JSON-RPC'],
     ['NodeRefused', 'too large', 'error -32003: response too large'],
     ['NodeRefused', { error: { code: -32000, message: 'out of luck' } }, 'error -32000: out of luck'],
-  ])('ends with %s where it answers %j for one block', async (name, fault, message) => {
+  ])('fails with %s if it answers %j for one block', async (name, fault, message) => {
     await using watched = await fixture();
     watched.fake.spoil(70, fault);
     const error = await captureRejection(read(watched));
@@ -211,7 +211,7 @@ describe('a faulty node', () => {
     expect(dumpError(error)).not.toContain(SECRET_PATH);
   });
 
-  test('ends with OtherBlock where it gives another block than was asked for, and with no byte of it', async () => {
+  test('fails with OtherBlock, passing on no bytes, if it returns the wrong block', async () => {
     await using watched = await fixture();
     watched.fake.spoil(70, { bytes: chain.blocks[OTHER] ?? new Uint8Array() });
     let blocks = 0;
@@ -225,13 +225,13 @@ describe('a faulty node', () => {
     expect(blocks).toBeLessThanOrEqual(70);
   });
 
-  test('ends with AnswerUnreadable where more than the block comes', async () => {
+  test('fails with AnswerUnreadable if extra data follows the block', async () => {
     await using watched = await fixture();
     watched.fake.spoil(3, { bytes: Buffer.concat([chain.blocks[3] ?? Buffer.alloc(0), Buffer.alloc(1)]) });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'AnswerUnreadable' });
   });
 
-  test('ends with NodeWentBackwards where its head falls below what is read', async () => {
+  test('fails with NodeWentBackwards if its head drops below the block being read', async () => {
     await using watched = await fixture();
     watched.fake.onRequest((before) => (before >= 4 ? watched.fake.setHead(60) : undefined));
     expect(await captureRejection(read(watched))).toMatchObject({
@@ -240,7 +240,7 @@ describe('a faulty node', () => {
     });
   });
 
-  test('ends with BlockNotRebuilt where its JSON is not what its hash is of', async () => {
+  test('fails with BlockNotRebuilt if a block’s JSON does not match its hash', async () => {
     await using watched = await fixture({ dialect: 'json-only' });
     watched.fake.spoil(9, { bytes: chain.blocks[9] ?? new Uint8Array(), hash: `0x${'ab'.repeat(32)}` });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'BlockNotRebuilt' });
@@ -257,7 +257,7 @@ describe('a faulty node', () => {
     ['RpcUnavailable', { status: 502 }],
     ['HostUnreachable', 'drop'],
     ['RequestTimedOut', 'silence'],
-  ])('ends with %s after three attempts, and pauses between them', async (name, fault) => {
+  ])('fails with %s after three attempts, with pauses between them', async (name, fault) => {
     await using watched = await fixture({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
     watched.fake.plan(fault, fault, fault);
     const error = await captureRejection(watched.node.fetchHead());

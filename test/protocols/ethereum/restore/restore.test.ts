@@ -39,7 +39,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('what a client cannot read is decompressed first, and removed before the next', () => {
+  test('a file that the client cannot read is decompressed first, and removed before the next', () => {
     expect(steps('geth', [planned(0, 9, 'zstd')])).toEqual([
       "geth --datadir '/my data' init genesis.json",
       'mkdir -p /scratch',
@@ -78,7 +78,7 @@ describe('the commands of a restore by hand', () => {
   });
 });
 
-test('files are joined in order up to a size, and one that is larger goes alone', () => {
+test('files are joined in order up to a size limit, and a larger one is imported alone', () => {
   const files = [4, 5, 20, 3, 3].map((bytes, n) => planned(n, n, 'none', bytes));
   const batches = groupImportBatches(files, 10);
   expect(batches.map(({ files: joined }) => joined.map(({ start }) => start))).toEqual([[0, 1], [2], [3, 4]]);
@@ -149,7 +149,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
     expect(genesis).not.toHaveProperty('config.istanbul');
   });
 
-  test('ends with a state root that is read from the last block alone', () => {
+  test('the final state root is read from the last block', () => {
     const bytes = readFileSync(getRecordingPath('private-chains/ibft/chain-node0.rlp'));
     const last = createLastBlockTracker();
     expect(last.getStateRoot()).toBeUndefined();

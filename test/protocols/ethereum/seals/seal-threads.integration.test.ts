@@ -85,20 +85,23 @@ function writeModule(name: string, code: string): string {
 test.each([
   ['qbft', ['SealsWrong 64', 'ValidatorsWrong 66']],
   ['clique', ['SealsWrong 64']],
-] as const)('threads find in %s what one thread finds, wherever a batch ends', async (engine, problems) => {
-  const alone = (await createVerifier(engine)).verify();
-  expect(alone.found.reports[0]?.problems.map(({ error, block }) => `${error} ${block}`)).toEqual(problems);
-  expect(alone.found.ranges[1]).toMatchObject({ from: 62, validators: { length: 3 } });
-  const { verify, spareCores } = await createVerifier(engine, WORKER);
-  await pollUntilDefined(async () => {
-    const { found, hashes } = verify();
-    expect(found).toEqual(alone.found);
-    return hashes < alone.hashes || undefined;
-  }, 'a result from a thread');
-  for (let shift = 1; shift < BATCH_BLOCKS; shift++) expect(verify(shift).found).toEqual(alone.found);
-  expect(spareCores[0]).toBeGreaterThanOrEqual(0);
-  await pollUntilDefined(async () => spareCores[0] === 2 || undefined, 'the end of the idle threads');
-});
+] as const)(
+  'several threads find the same problems in %s as one, whatever the batch boundaries',
+  async (engine, problems) => {
+    const alone = (await createVerifier(engine)).verify();
+    expect(alone.found.reports[0]?.problems.map(({ error, block }) => `${error} ${block}`)).toEqual(problems);
+    expect(alone.found.ranges[1]).toMatchObject({ from: 62, validators: { length: 3 } });
+    const { verify, spareCores } = await createVerifier(engine, WORKER);
+    await pollUntilDefined(async () => {
+      const { found, hashes } = verify();
+      expect(found).toEqual(alone.found);
+      return hashes < alone.hashes || undefined;
+    }, 'a result from a thread');
+    for (let shift = 1; shift < BATCH_BLOCKS; shift++) expect(verify(shift).found).toEqual(alone.found);
+    expect(spareCores[0]).toBeGreaterThanOrEqual(0);
+    await pollUntilDefined(async () => spareCores[0] === 2 || undefined, 'the end of the idle threads');
+  },
+);
 
 test('the work of a thread that hangs is done by the caller', async () => {
   const alone = (await createVerifier('clique')).verify();

@@ -298,7 +298,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove([9, 10, 11], 12, { transitions })).toEqual([]);
   });
 
-  test('ends the votes where a transition sets the same validators', async () => {
+  test('a transition resets the votes even if it sets the same validators', async () => {
     const transitions = { qbft: [{ block: 11, validators: four.map(({ name }) => name) }] };
     expect(await proveMove([9, 10, 11], 99, { transitions })).toEqual([]);
   });
@@ -347,7 +347,7 @@ describe('validators that are not listed in headers', () => {
     ['Besu', { qbft: {}, transitions: { qbft: [toContract(2), toHeaders(4)] } }],
     ['Besu, by time', { qbft: {}, transitions: { qbft: [toContract(1_700_000_002), toHeaders(1_700_000_004)] } }],
     ['GoQuorum', { qbft: {}, isQuorum: true, transitions: [toContract(1), toHeaders(3)] }],
-  ])('are no problem while the genesis lets a contract name them: %s', async (_, config) => {
+  ])('are accepted while the genesis delegates them to a contract: %s', async (_, config) => {
     const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
     expect(problems).toEqual([]);
     expect(ranges).toMatchObject([

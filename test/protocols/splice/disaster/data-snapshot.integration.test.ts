@@ -136,7 +136,7 @@ describe('splice data-snapshot', () => {
     expect(lines).toContain(`(cd /opt/splice && ./start.sh -s S -p acme -m 3 -o '' -m 4 -M)`);
   });
 
-  test('gives both charts their migration id for Kubernetes', async () => {
+  test('prints the migration id for both Helm charts', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator, {
       deployment: { kubernetes: { namespace: 'v', deployments: ['participant', 'validator-app'] } },
@@ -288,7 +288,7 @@ describe('splice data-snapshot', () => {
     expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
-  test('a record that somebody has changed is not used', async () => {
+  test('a tampered record is not used', async () => {
     await using validator = await startSpliceValidator();
     await verb.run(nodeAt(validator), fixture.ports({ at: AT }));
     const [name = ''] = [...fixture.vault.objects.keys()].filter((stored) => stored.endsWith('Z.json'));
@@ -349,7 +349,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual(['ledgers/splice/data-snapshots/validator-1/2026-12-23T230000.000Z.dump']);
   });
 
-  test('says that there is nothing to place', async () => {
+  test('says so if there is no snapshot to place', async () => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'NoSnapshot',

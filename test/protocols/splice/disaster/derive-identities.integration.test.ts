@@ -156,7 +156,7 @@ describe('splice derive-identities', () => {
     expect(Buffer.from(authorizedStoreSnapshot, 'base64').toString('latin1')).toBe(`\n\x66\n\x64${item}\x10\x1e`);
   });
 
-  test('takes what the participant itself has signed about its keys, in order, and nothing else', async () => {
+  test('uses only the key transactions that the participant itself signed, in order', async () => {
     const snapshot = await snapshotOf([
       transaction(10, OWNER_TO_KEY),
       transaction(9, OWNER_TO_KEY, { valid_until: '2000000' }),
@@ -172,7 +172,7 @@ describe('splice derive-identities', () => {
     expect(snapshot).toContain('\x12\x02\x08\x02');
   });
 
-  test('knows the store by its name too, as Canton 3.3 wrote it', async () => {
+  test('also recognizes the topology store by its name, as in Canton 3.3', async () => {
     expect(await snapshotOf([transaction(2, OWNER_TO_KEY, { store_id: 'Authorized' })])).toContain('<2');
   });
 

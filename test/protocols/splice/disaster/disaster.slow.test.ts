@@ -73,7 +73,7 @@ describe('the day on which a validator is lost', () => {
     expect((await fixture.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
   });
 
-  testRecorded('its identities are in the participant’s database too, as a real one shows', async () => {
+  testRecorded('its identities can also be derived from a real participant’s database', async () => {
     const url = new URL(fixture.network.participantUrl);
     await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
     url.pathname = '/recorded';

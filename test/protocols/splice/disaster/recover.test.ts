@@ -78,7 +78,7 @@ describe('splice recover', () => {
       expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
-  test('adds what the start command lacks, and says what a person must put in', async () => {
+  test('completes the start command, and says what the operator must fill in', async () => {
     const { text } = await recover.run(
       nodeWith(compose()),
       fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')),
@@ -99,7 +99,7 @@ describe('splice recover', () => {
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
   });
 
-  test('gives the values and the secret for Kubernetes', async () => {
+  test('prints the Helm values and the secret for Kubernetes', async () => {
     const deployment = { kubernetes: { namespace: 'validator', deployments: ['validator-app', 'participant'] } };
     const { text } = await recover.run(
       nodeWith({ deployment }),
@@ -273,7 +273,7 @@ describe('splice recover', () => {
     ['a name that Canton refuses', { newId: 'a b' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['a hint with a path', { partyHint: '../x' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['identities without a key', {}, { ...buildIdentitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
-  ])('%s: takes no id and writes nothing', async (_, options, dump, name) => {
+  ])('%s: uses up no id and writes nothing', async (_, options, dump, name) => {
     const error = await captureRejection(recover.run(nodeWith(), fixture.ports(options, holding(dump))));
     expect(error).toMatchObject({ name });
     expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);

@@ -67,7 +67,7 @@ describe('splice roll-forward', () => {
     return await rollForward.run(nodeIn(server), fixture.ports({ watch: '0', ...options }, more));
   };
 
-  test('gives the line for the console when the participant has caught up', async () => {
+  test('prints the Canton console command once the participant has caught up', async () => {
     const { code, status, data, text } = await run({ successor: NEW }, receiving([OLD, T]));
     expect({ code, status }).toEqual({ code: 'READY', status: undefined });
     expect(data).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
@@ -94,7 +94,7 @@ describe('splice roll-forward', () => {
     expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
   });
 
-  test('shows no line for the console while events still come', async () => {
+  test('prints no console command while events still arrive', async () => {
     const { data, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
     expect(data['steps']).toEqual([]);
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
