@@ -270,7 +270,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect({ code, log }).toMatchObject({ code: 2, log: expect.stringContaining('DumpOrderUnusable') });
   });
 
-  describe('in the real workflow', () => {
+  describe('dump tasks in the real backup workflow', () => {
     const keys = generateKeys();
     const components = ['identities', 'validator-app', 'participant'].map((component) => ({
       component,

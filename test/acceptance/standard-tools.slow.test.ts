@@ -36,7 +36,7 @@ describeWithTools('using only standard tools and the format specification', () =
 
   // A server of 17 or newer takes what newer tools send.
   const describeIfOlder = usualMajor !== undefined && usualMajor < 17 ? describeWithEveryPostgres : describe.skip;
-  describeIfOlder('from a backup that newer tools have taken', () => {
+  describeIfOlder('a backup made with newer PostgreSQL tools than the server', () => {
     test('the backup is restored into the older PostgreSQL server', async () => {
       const tools = getPostgresBin(17);
       const yaml = fixture.yaml

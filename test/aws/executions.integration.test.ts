@@ -41,7 +41,7 @@ test('a lease holder is recognized as an execution by its ARN', () => {
   expect(isExecutionArn('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);
 });
 
-describe('executions', () => {
+describe('Step Functions executions', () => {
   test('an execution starts only once, even if the response is lost', async () => {
     await using fake = await opened();
     fake.plan('StartExecution', 'drop after');
@@ -133,7 +133,7 @@ describe('executions', () => {
   });
 });
 
-describe('a redrive', () => {
+describe('redriving a Step Functions execution', () => {
   test('an execution whose run was taken over stops before its next write, and no manifest refers to its files', async () => {
     await using fake = await opened();
     const fixture = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };

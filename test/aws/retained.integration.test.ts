@@ -74,7 +74,7 @@ test('a retained second vault’s key is found after its stack is deleted, and n
   expect(await findRetainedSecondVault(clientsWith({ GetBucketEncryptionCommand }), 'alias/second')).toBeUndefined();
 });
 
-describe('in a deployed network', () => {
+describe('retained resources in a deployed network', () => {
   /** Its stacks have a key for secrets, and so the aliases. */
   const deployed = (Arn: string): Answers => ({
     DescribeKeyCommand: () => ({ KeyMetadata: { KeyState: 'Enabled', Arn } }),

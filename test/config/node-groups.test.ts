@@ -27,7 +27,7 @@ const config = (nodes: readonly object[]) =>
 const named = (nodes: readonly object[]) =>
   groupNodesIntoStacks(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
 
-describe('groups of nodes', () => {
+describe('grouping nodes into stacks', () => {
   test('a small network has one group', () => {
     expect(named([node('a'), node('b')])).toEqual([['a', 'b']]);
   });

@@ -34,7 +34,7 @@ const periods = [
   7 * DAY,
 ];
 
-describe('a cron', () => {
+describe('a schedule as a cron expression', () => {
   test.each(periods)('the cron expression for every %d s matches the local schedule exactly', (everySeconds) => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 20_000 }), (days) => {
@@ -67,7 +67,7 @@ describe('a cron', () => {
   });
 });
 
-describe('the newest start', () => {
+describe('a schedule’s most recent start time', () => {
   /** Every start from `from` until before `to`, by asking every half an hour, in UTC. */
   const starts = (everySeconds: number, zone: string, from: string, to: string): string[] => {
     const found = new Set<string>();

@@ -30,7 +30,7 @@ const trail = (of: Seal[], node = 'consortium', kind: ManifestLog['kind'] = 'cha
 const seen = (...trails: ManifestLog[]): Seen => buildSeenRecord(acme, trails, at(1));
 const codes = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);
 
-describe('a visit', () => {
+describe('a member’s repeated verification', () => {
   const before = seen(trail(seals(5)), trail(seals(2), 'toy-1', 'sets'));
   const sets = trail(seals(2), 'toy-1', 'sets');
 
@@ -68,7 +68,7 @@ describe('a visit', () => {
   });
 });
 
-describe('what is remembered', () => {
+describe('the state that a verification saves', () => {
   test('saved state never moves back, whichever run ends last, and forgets no node', () => {
     const early = buildSeenRecord(acme, [trail(seals(3))], at(1));
     const late = buildSeenRecord(acme, [trail(seals(7))], at(2));
@@ -88,7 +88,7 @@ describe('what is remembered', () => {
   });
 });
 
-describe('two members', () => {
+describe('comparing two members’ saved states', () => {
   const compare = (theirs: ManifestLog[], ours: ManifestLog[]) => compareManifestLogs('there', theirs, ours);
 
   test('equal members report nothing, and whichever is behind is reported', () => {

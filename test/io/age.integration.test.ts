@@ -179,7 +179,7 @@ describe('a damaged age file', () => {
   });
 });
 
-describe('the source', () => {
+describe('the input stream of encryption', () => {
   test.each<[string, (source: AsyncIterable<Uint8Array>) => Promise<unknown>]>([
     ['when the header is refused', (source) => collect(createAgeDecryption(other.identity)(source))],
     ['when the reader stops early', (source) => firstOf(createAgeDecryption(key.identity)(source))],

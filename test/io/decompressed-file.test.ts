@@ -39,7 +39,7 @@ async function read(bytes: Uint8Array): Promise<{ compression: string; content: 
   return { compression, content: Buffer.concat(all), read: count };
 }
 
-describe('a file', () => {
+describe('reading a compressed file', () => {
   test.each([
     ['none', 'as it lies', CONTENT, 1],
     ['gzip', 'of one member', gzip, 1],

@@ -22,7 +22,7 @@ async function failure(url: string, settings?: HttpSettings) {
   return { name: error.name, message: error.message };
 }
 
-describe('a guarded call', () => {
+describe('an HTTP call to an allowed host', () => {
   test('sends method, headers and body, and gives status, headers and body of any answer', async () => {
     await using server = await serve(async (request, response) => {
       response

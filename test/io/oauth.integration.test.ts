@@ -35,7 +35,7 @@ const token = (access_token: string, expires_in?: number) => ({
   body: { access_token, token_type: 'Bearer', ...(expires_in === undefined ? {} : { expires_in }) },
 });
 
-describe('client credentials', () => {
+describe('OAuth client credentials', () => {
   test('are sent in the body, with audience and scope if there are any', async () => {
     await using server = await tokenServer(token('one'), token('two'));
     const now = () => new Date();

@@ -11,7 +11,7 @@ import { serve } from '../support/loopback.ts';
 const OUTSIDE = '127.0.0.9';
 const LOGIN = 'me:s3cret';
 
-describe('the environment', () => {
+describe('proxy environment variables', () => {
   const chooseProxyFor = (none: string, url: string, more: NodeJS.ProcessEnv = { HTTPS_PROXY: 'proxy.bank:3128' }) =>
     readProxySettings({ NO_PROXY: none, ...more }, '24.9.0')?.describeRoute(new URL(url));
 

@@ -119,7 +119,7 @@ const run = {
   maxSpreadSeconds: 3600,
 };
 
-describe('a bundle', () => {
+describe('a Lambda’s bundle', () => {
   test('reports missing environment variables at the cold start', async () => {
     const { SIGNING_KEY: _, VAULT_BUCKET: __, ...rest } = environment;
     expect(await inNode('seal-manifest', `try { await bundle() } ${catchClause}`, rest)).toEqual([

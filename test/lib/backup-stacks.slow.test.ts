@@ -35,7 +35,7 @@ const schedulesOf = (template: Template): ScheduleProperties[] =>
     .filter(([id]) => !/Watchdog|Retention|ReadBack/.test(id))
     .map(([, { Properties }]) => Properties);
 
-describe('a network', () => {
+describe('a network’s stacks', () => {
   const [small] = templatesOf([canton('one'), canton('two', { enabled: false, every: '1 day' })]);
 
   test('a small network is one protected, tagged stack in the configured account and Region', () => {
@@ -67,7 +67,7 @@ describe('a network', () => {
   });
 });
 
-describe('a schedule', () => {
+describe('a node’s backup schedule on AWS', () => {
   const [template] = templatesOf([canton('one'), canton('two', { enabled: false, every: '1 day' })]);
   const schedules = () => (template === undefined ? [] : schedulesOf(template));
 

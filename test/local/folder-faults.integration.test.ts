@@ -100,7 +100,7 @@ async function refusal(work: Promise<unknown>): Promise<VaultUnavailable> {
   );
 }
 
-describe('a disk', () => {
+describe('the vault’s disk', () => {
   testWithMount(withMount('that is full refuses with the bytes that are free, and keeps nothing of the write'), () =>
     onSmallDisk('3m', refusesWhenFull),
   );
@@ -204,7 +204,7 @@ describe('foreign files in the folder', () => {
   });
 });
 
-describe('files and folders', () => {
+describe('the vault’s files and folders', () => {
   test('only their owner can access them, and nothing is created before the first write', async () => {
     const vault = createFolderVault(root);
     expect(await vault.get('a/b/x')).toBeUndefined();

@@ -20,7 +20,7 @@ import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts
 
 const plain: StoreOptions = { content: 'bytes', compress: 'none', encryption: noEncryption, context: {} };
 
-describe('an artifact', () => {
+describe('a backed-up file', () => {
   let folder: string;
   let vault: Vault;
   beforeAll(async () => {

@@ -24,7 +24,7 @@ async function createRecords() {
   };
 }
 
-describe('evidence records', () => {
+describe('records of reads and restore tests', () => {
   test('damage cancels a recorded read, and a later read clears the damage, in that vault only', async () => {
     const { record, load, vault } = await createRecords();
     await record(1, [read(1), read(2), { ...read(2), vault: 'second' } as Result]);

@@ -51,7 +51,7 @@ const countGreenMarks = (page: Page): Promise<number> =>
     return green > red + 30 && green > blue + 30;
   }).length`);
 
-describeWithChromium('the page', (getBrowser) => {
+describeWithChromium('the console’s page', (getBrowser) => {
   let toy: ToyVault;
   beforeAll(async () => {
     toy = await buildToyVault({ backups: 3, chainBackups: 3, members: 2, now: new Date(Date.now() - 60_000) });

@@ -43,7 +43,7 @@ const questions = () =>
     .commandCalls(InvokeCommand)
     .map(({ args: [{ input }] }) => JSON.parse(Buffer.from(input.Payload as Uint8Array).toString()));
 
-describe('a restored copy', () => {
+describe('reading a restore test’s RDS instance', () => {
   test('gets a new password, and is read as soon as that takes effect', async () => {
     const facts = { heights: [{ schema: 'public', status: 'rows', rows: [{ height: '7' }] }] };
     const refused = answer({ errorType: 'WrongPassword', errorMessage: 'no' });

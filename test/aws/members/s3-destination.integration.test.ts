@@ -212,7 +212,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 });
 
-describe('a body', () => {
+describe('uploading a file to a member’s bucket', () => {
   test('an upload is not marked as confirmed if the server reports another SHA-256', async () => {
     const result = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
     fixture.fake.memory.encrypts = () => result;
@@ -286,7 +286,7 @@ const hide = () => {
   fixture.fake.memory.bucket.lists = false;
 };
 
-describe('a copy', () => {
+describe('copying a file to a member’s bucket', () => {
   test('a server-side copy transfers no bytes through us, and no tags or metadata', async () => {
     fixture.fake.memory.objects.set(SOURCE + KEY, {
       body,

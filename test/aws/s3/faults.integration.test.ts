@@ -216,7 +216,7 @@ describe('a stream that breaks', () => {
   });
 });
 
-describe('a large object', () => {
+describe('uploading a large object to S3', () => {
   test('uploads at most two parts at a time', async () => {
     let most = 0;
     let now = 0;
@@ -268,7 +268,7 @@ describe('a large object', () => {
   });
 });
 
-describe('a refusal', () => {
+describe('a request that S3 refuses', () => {
   test.each([
     [404, 'NoSuchBucket', 'Create the bucket'],
     [403, 'AccessDenied', `account ${OWNER} owns it`],
@@ -319,7 +319,7 @@ describe('a refusal', () => {
   });
 });
 
-describe('requests', () => {
+describe('requests to S3', () => {
   test('every request names the account that must own the bucket', async () => {
     const vault = createS3Vault(options);
     fake.plan('PutObject', 'drop after');

@@ -43,7 +43,7 @@ const large = () => createS3MultipartCopier(from, to, PART);
 const stored = (): Buffer | undefined => fake.memory.objects.get('second/a/b+c')?.body;
 const seen = (operation: Operation) => fake.log.filter((request) => request.operation === operation);
 
-describe('a large copy', () => {
+describe('a server-side copy of a large S3 object', () => {
   test('above a size threshold, copies the object server-side without sending its bytes', async () => {
     expect(large().atLeast).toBe(PART);
     expect(await large().copy('a/b+c', digest, never)).toBe(body.length);

@@ -80,7 +80,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
   });
 };
 
-describe('starting a dump', () => {
+describe('starting a dump task', () => {
   test('starts only one task however often it is called, and passes it only names', async () => {
     const handles = [await captures().start(order), await captures().start(order)];
     expect(new Set(handles.map((each) => JSON.parse(each.slice(5)).task)).size).toBe(1);
@@ -241,7 +241,7 @@ describe('waiting for a dump', () => {
   });
 });
 
-describe('finishing a dump', () => {
+describe('finishing a dump task', () => {
   const finish = async () => captures().finish(await captures().start(order));
 
   test('fails if the result, or a file that it names, is missing', async () => {

@@ -133,7 +133,7 @@ describe('backing up a component in a Lambda', () => {
   });
 });
 
-describe('a deployed source', () => {
+describe('a component’s source on AWS', () => {
   const auth = {
     tokenUrl: 'https://auth.example.com/token',
     clientId: 'backup',

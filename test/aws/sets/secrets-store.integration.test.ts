@@ -136,7 +136,7 @@ describe('storeCandidateSecretVersion', () => {
   });
 });
 
-describe('promote', () => {
+describe('promoting a secret’s candidate version', () => {
   test('moves AWSCURRENT to the candidate, keeps the one before, and may be repeated', async () => {
     const fake = fakeWith();
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);

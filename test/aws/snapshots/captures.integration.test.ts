@@ -60,7 +60,7 @@ async function taken(address?: RdsSource) {
   return ends().finish(handle);
 }
 
-describe('a snapshot', () => {
+describe('an RDS snapshot', () => {
   test('gets the config’s and the database’s tags, within the limits of RDS', async () => {
     const many = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n}`, Value: '' }));
     rds.addInstance('ledger', { TagList: [{ Key: 'team', Value: 'db' }, { Key: 'aws:stack', Value: 'x' }, ...many] });
@@ -159,7 +159,7 @@ describe('a snapshot', () => {
   });
 });
 
-describe('a source', () => {
+describe('the RDS database to snapshot', () => {
   const refused = async (name: string, text: string, address?: RdsSource) => {
     await expect(start(address)).rejects.toMatchObject({ name, message: expect.stringContaining(text) });
     expect(rds.state.snapshots.size + rds.state.clusterSnapshots.size).toBe(0);
@@ -224,7 +224,7 @@ describe('a source', () => {
   });
 });
 
-describe('a poll', () => {
+describe('polling an RDS snapshot', () => {
   test.each([
     ['failed', 'SnapshotFailed'],
     ['deleting', 'SnapshotFailed'],

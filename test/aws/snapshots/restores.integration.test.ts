@@ -41,7 +41,7 @@ const asked = (action: string) => rds.log.filter((call) => call.action === actio
 const tagsOf = (of: RdsTarget) =>
   Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
 
-describe('a restore', () => {
+describe('restoring an RDS snapshot', () => {
   test('restores an instance with the old one’s settings, and waits until it is available', async () => {
     const instance = await target({ kind: 'instance', id: 'ledger' });
     const { steps, step } = await runRestoreSteps(instance, place);

@@ -10,7 +10,7 @@ import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 const now = () => new Date('2026-11-01T09:00:00Z');
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'] as const;
 
-describe('one damaged byte', () => {
+describe('one damaged byte in the vault', () => {
   let cwd = '';
   const cli = (...args: string[]) => runCli([...args, '--json'], { cwd, env: {}, now });
 

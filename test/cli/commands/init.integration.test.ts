@@ -72,7 +72,7 @@ describe('init', () => {
   });
 });
 
-describe('placeholders', () => {
+describe('placeholders in a generated config', () => {
   const load = () => loadConfig('ledgerhold.yaml', { cwd, env: {} });
   const listPaths = (text: string, options = {}) => findPlaceholders('', text, options).map(({ path }) => path);
   const readReleased = (name: string) =>

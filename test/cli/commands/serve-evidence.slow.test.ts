@@ -16,7 +16,7 @@ let fixture: CliFixture;
 const stops: (() => Promise<void>)[] = [];
 const at = (...names: string[]) => join(fixture.folder, ...names);
 
-describeWithPostgres('evidence under serve', () => {
+describeWithPostgres('automatic restore tests under serve', () => {
   beforeAll(async () => {
     fixture = await startCliFixture();
     stops.push(fixture.stop);

@@ -10,7 +10,7 @@ import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/d
 
 const run = promisify(execFile);
 
-describeWithPostgres('the causal load', () => {
+describeWithPostgres('the demo’s simulated ledger traffic', () => {
   let network: DemoNetwork;
   let folder: string;
   beforeAll(async () => {

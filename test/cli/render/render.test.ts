@@ -29,7 +29,7 @@ test('each leftover of a restore gets one line, with the command that removes it
   ]);
 });
 
-describe('units', () => {
+describe('formatting sizes, durations and tables', () => {
   test.each([
     [0, '0 B'],
     [999, '999 B'],
@@ -69,7 +69,7 @@ describe('units', () => {
   });
 });
 
-describe('progress', () => {
+describe('progress output', () => {
   test('shows the amount, rate and remaining time, as far as they are known', () => {
     expect(formatProgress({ bytes: 5e6 })).toBe('5.0 MB');
     expect(formatProgress({ bytes: 5e6, of: 15e6 }, 1e6)).toBe('5.0 MB of about 15.0 MB, 1.0 MB/s, about 10 s left');
@@ -101,7 +101,7 @@ describe('progress', () => {
   });
 });
 
-describe('a failure', () => {
+describe('error output', () => {
   const cause = new Error('EROFS: read-only file system');
   const error = new VaultUnavailable('the vault cannot be written', 'Mount it writable.', { cause });
 

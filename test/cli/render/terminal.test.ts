@@ -14,7 +14,7 @@ function print(text: string[], { isTTY = true, columns = 80, env = {}, isDocumen
 
 const ROW = `fail    vault  ${'the folder cannot be read '.repeat(6).trim()}`;
 
-describe('wrapping', () => {
+describe('line wrapping', () => {
   test.each([
     ['a sentence', 'One two three four five six seven.', ['One two three four five', 'six seven.']],
     ['a list item', '  - one two three four five six', ['  - one two three four', '    five six']],
@@ -55,7 +55,7 @@ describe('wrapping', () => {
   });
 });
 
-describe('the screen', () => {
+describe('terminal output', () => {
   test.each([60, 80, 0])('fits a terminal that reports %d columns, and loses no word', (columns) => {
     const shown = stripVTControlCharacters(print([ROW], { columns }));
     expect(Math.max(...shown.split('\n').map((line) => line.length))).toBeLessThanOrEqual(columns || 80);

@@ -88,7 +88,7 @@ function callsByStep(shape: BackupShape): Record<string, number> {
   return Object.fromEntries(Object.entries(byResource).map(([step, calls = []]) => [step, calls.length]));
 }
 
-describe('what is counted from the definition', () => {
+describe('the cost estimate’s request counts', () => {
   test.each([
     [0, 1],
     [1, 1],
@@ -112,7 +112,7 @@ describe('what is counted from the definition', () => {
   });
 });
 
-describe('a month', () => {
+describe('the monthly cost estimate', () => {
   test('counts each database of each restore test, and nothing for nodes without restore tests', () => {
     const costOf = (...nodes: NodeLoad[]) =>
       estimateMonthlyCost({ backup: definition }, load(...nodes), prices).lines.find(({ what }) => what === 'Drills');

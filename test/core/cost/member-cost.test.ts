@@ -71,7 +71,7 @@ async function counted(manifests: number, files: number, before: number, chainFi
   return { turn, look: { ...requests } };
 }
 
-describe('what is counted of a delivery', () => {
+describe('the request counts of a delivery’s cost estimate', () => {
   test.each([
     [1, 1, 1],
     [4, 1, 1],
@@ -114,7 +114,7 @@ describe('what is counted of a delivery', () => {
   });
 });
 
-describe('a member', () => {
+describe('the cost of a member', () => {
   test('delivering 10,000 files of 60 MB costs the operator cents, and the member pays for puts and storage', () => {
     const { sums, lines } = cost();
     expect(sums.network.backfill).toBeLessThan(0.2);

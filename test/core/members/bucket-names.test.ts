@@ -5,7 +5,7 @@ const claim = { bucket: 'bank-a-ledger', region: 'eu-central-1', account: '11111
 const names = (more: Partial<typeof claim> & { kmsKey?: string }) =>
   validateSubmittedBucket({ ...claim, ...more }).map(({ name }) => name);
 
-describe('what a member says of its bucket', () => {
+describe('validating a member’s bucket settings', () => {
   test.each(['abc', 'bank-a-ledger', '1-bank', 'a'.repeat(63)])('%s is a valid bucket name', (bucket) => {
     expect(names({ bucket })).toEqual([]);
   });

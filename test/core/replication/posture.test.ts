@@ -36,7 +36,7 @@ const listProblems = (one: Replicated, others: readonly Replicated[] = []) =>
 const SYNCHRONOUS = { names: 'b', standbys: [site('b', true)] };
 const ASYNCHRONOUS = { standbys: [site('b')] };
 
-describe('a sequencer', () => {
+describe('a sequencer’s replication', () => {
   test.each([
     ['has a synchronous standby', SYNCHRONOUS],
     ['waits until its standby has written', { ...SYNCHRONOUS, commit: 'remote_write' }],
@@ -81,7 +81,7 @@ describe('a sequencer', () => {
   });
 });
 
-describe('a participant', () => {
+describe('a participant’s replication', () => {
   test('may replicate asynchronously, unless an app on another server reads from it', () => {
     const one = part('participant', ASYNCHRONOUS);
     expect(listProblems(one)).toEqual([]);

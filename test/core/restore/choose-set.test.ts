@@ -22,7 +22,7 @@ const set = (seq: number, days: number, more: Partial<Candidate> = {}): Candidat
 const choose = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) =>
   chooseSetToRestore(candidates, { now: NOW, policy, ...wish });
 
-describe('without a name', () => {
+describe('choosing a backup automatically', () => {
   test('the newest good backup is chosen, with a reason for skipping each newer one', () => {
     const choice = choose([
       set(1, 5),
@@ -73,7 +73,7 @@ describe('without a name', () => {
   });
 });
 
-describe('with a name', () => {
+describe('choosing a backup by name', () => {
   const named = (more: Partial<Candidate>, wish: Partial<ChooseSetOptions> = {}) =>
     choose([set(1, 50, more), set(2, 1)], { set: 'validator-1/1', ...wish });
 

@@ -43,7 +43,7 @@ const participantSets = [
   { 'sequenced-ts': 19, 'ledger-end': 190 },
 ];
 
-describe('a lost', () => {
+describe('choosing backups after a loss', () => {
   test('a lost participant is restored from its newest backup, and nothing else changes', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets, { position: 30 }),

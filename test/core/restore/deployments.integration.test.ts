@@ -24,7 +24,7 @@ function shell(commands: readonly { run: string }[]): string {
 /** The lines that a shell runs: backups are another matter. */
 const ofNode = (commands: readonly { run: string }[]) => commands.filter(({ run }) => !run.startsWith('#'));
 
-describe('compose', () => {
+describe('restore commands for Docker Compose', () => {
   const environment = { PARTICIPANT_DB_NAME: 'participant-4', MIGRATION_ID: '' };
   const stepsIn = (dir: string) =>
     buildStopAndStartCommands(
@@ -70,7 +70,7 @@ describe('the backup service is stopped first and started last', () => {
   });
 });
 
-describe('kubernetes', () => {
+describe('restore commands for Kubernetes', () => {
   const { stop, start } = buildStopAndStartCommands({
     kubernetes: { namespace: 'validator', deployments: ['participant', 'validator-app'] },
   });

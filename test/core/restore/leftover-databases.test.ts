@@ -22,7 +22,7 @@ const left = (open: string[], comments: Record<string, string | null>, manifests
     sha256,
   );
 
-describe('what restores have left on a server', () => {
+describe('databases left over from restores', () => {
   test.each<[string, string, string | null, object]>([
     ['half restored', 'db_n-1-7', mark('restoring'), { kind: 'unfinished', set: 'n-1/7', at }],
     ['whole, never in place', 'db_n-1-7', mark('checked'), { kind: 'unfinished' }],

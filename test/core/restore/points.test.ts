@@ -19,7 +19,7 @@ const logged = (id: string, role: string, from: number, to: number): ComponentLo
   window: { from: from * 1000, to: to * 1000, now: 0 },
 });
 
-describe('points in time', () => {
+describe('choosing points in time to restore to', () => {
   test('are later for a source than for its readers', () => {
     const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];

@@ -19,7 +19,7 @@ const run = (more: Partial<RunFolder>): RunFolder => ({
   ...more,
 });
 
-describe('leftovers', () => {
+describe('cleanup of failed runs’ files', () => {
   test.each<[string, Partial<RunFolder>, boolean]>([
     ['a run that failed two days ago is swept', {}, true],
     ['a run whose lease expired two days ago is swept', { lease: lease('held', 48) }, true],

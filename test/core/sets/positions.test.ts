@@ -39,7 +39,7 @@ const source = (value: bigint, more?: Partial<Counter>, name = 'source') =>
 const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second]) =>
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
-describe('judge', () => {
+describe('comparing the databases’ ledger positions', () => {
   test('equal positions satisfy the rule', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
@@ -113,7 +113,7 @@ describe('judge', () => {
   });
 });
 
-describe('identities', () => {
+describe('comparing node identities', () => {
   const named = (component: string, identity: string | null): ComponentReading => ({
     component,
     role: component,

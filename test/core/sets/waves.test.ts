@@ -23,7 +23,7 @@ const placed = (role: string, source?: SourceIdentity, component = role): Captur
 });
 const components = (...roles: string[]): CaptureComponent[] => roles.map((role) => placed(role));
 
-describe('waves', () => {
+describe('ordering components into stages', () => {
   test('runs unordered components in parallel, in config order', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
@@ -71,7 +71,7 @@ describe('waves', () => {
   });
 });
 
-describe('sources', () => {
+describe('components that share a database server', () => {
   const order = ordering(['app', 'participant'], ['participant', 'sequencer']);
   const database = (name: string): SourceIdentity => ({ kind: 'database', server: 'db:5432', database: name });
   const instance = (name: string, replica = false): SourceIdentity => ({ kind: 'instance', instance: name, replica });

@@ -57,7 +57,7 @@ describe('the number of backups that are kept', () => {
   });
 });
 
-describe('the quota', () => {
+describe('the RDS snapshot quota', () => {
   test('is reached on the ninth day by two databases every 4 hours, if nothing is removed', () => {
     expect(computeSnapshotBudgets([validator])).toEqual([{ kind: 'instance', most: null, limit: 100, failsOnDay: 9 }]);
   });

@@ -54,7 +54,7 @@ async function assess(hours: number, { hasConfig = true } = {}) {
   return { ...recovery[0], needsAttention, findings: own, alarms: findings.flatMap(({ alarm }) => alarm ?? []) };
 }
 
-describe('a source', () => {
+describe('an idle or stalled synchronizer', () => {
   test('a source with no event for a day, or none on an earlier synchronizer, is only idle', async () => {
     await backUp(0, { eventHours: [-25, -45 * 24] });
     expect(await assess(1)).toMatchObject({ restorable: 'yes', lossSeconds: 3600, findings: [] });
@@ -74,7 +74,7 @@ describe('a source', () => {
   });
 });
 
-describe('without a config', () => {
+describe('overdue checks without a config', () => {
   test('the schedule in the manifest decides when a backup is overdue', async () => {
     await backUp(0);
     expect(await assess(5, { hasConfig: false })).toMatchObject({ needsAttention: false, maxLossSeconds: 6 * 3600 });

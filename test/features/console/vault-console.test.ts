@@ -25,7 +25,7 @@ async function openCopy(allowActions = false) {
   return { ...toy, ...(await openToyConsole(toy, NOW, allowActions)) };
 }
 
-describe('the views', () => {
+describe('the console’s views', () => {
   test('page through the backups, newest first', async () => {
     const { read } = await openCopy();
     const first = await read('backups', NODE);
@@ -77,7 +77,7 @@ describe('the views', () => {
   });
 });
 
-describe('a chain file', () => {
+describe('downloading a chain file', () => {
   async function openFirstFile() {
     const opened = await openCopy();
     const { name, seq } = (await opened.read('chain', { node: 'settlement' })).files[0]!;

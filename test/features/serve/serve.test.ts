@@ -82,7 +82,7 @@ function start(nodes: readonly ServedNode[], ports: ServePorts) {
   return { over, end: (reason: Error) => controller.abort(reason) };
 }
 
-describe('a round', () => {
+describe('the order of a round of backups', () => {
   const network = [{ ...node('sync'), readers: ['a', 'b'] }, node('a'), node('b')];
 
   /** A server whose backups of `a` and `b` take so many minutes. */
@@ -119,7 +119,7 @@ describe('a round', () => {
   });
 });
 
-describe('serving', () => {
+describe('the serve scheduler', () => {
   test('backs up at once after a change, and retries with the usual delays', async () => {
     let change: Date | undefined;
     let attempts = 0;
@@ -396,7 +396,7 @@ describe('serving', () => {
   });
 });
 
-describe('serving once', () => {
+describe('serve --once', () => {
   test('runs what is due for every node, reports failures, and exits', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');

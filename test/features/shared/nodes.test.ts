@@ -132,7 +132,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
   });
 });
 
-describe('a slot', () => {
+describe('the name of a run', () => {
   test.each([
     ['2026-11-21T10:00:00+01:00', '2026-11-21T09:00:00Z'],
     ['2026-11-21T09:00:00.250Z', '2026-11-21T09:00:00Z'],

@@ -24,7 +24,7 @@ async function* pieces(bytes: Uint8Array, failure?: Error): AsyncGenerator<Uint8
 const unpack = (from: AsyncIterable<Uint8Array>, env: NodeJS.ProcessEnv = process.env) =>
   unpackTar(from, join(cwd, 'to'), env, new AbortController().signal);
 
-describe('an archive', () => {
+describe('unpacking a tar archive', () => {
   test('is unpacked', async () => {
     await unpack(pieces(archive));
     expect(await readFile(join(cwd, 'to/file'))).toEqual(await readFile(join(cwd, 'file')));

@@ -153,7 +153,7 @@ describe('an unencoded password in the address', () => {
   });
 });
 
-describe('a command', () => {
+describe('parsing a `via` command', () => {
   test.each([
     ['docker exec -i db', ['docker', 'exec', '-i', 'db']],
     ['  kubectl  exec "-n" my\\ space \'a "b"\' -- ', ['kubectl', 'exec', '-n', 'my space', 'a "b"', '--']],

@@ -44,7 +44,7 @@ const UNCHECKED_NOT_NULL = `
   INSERT INTO ledger.z_child VALUES (NULL);
   ALTER TABLE ledger.a_parent ADD CONSTRAINT has_id NOT NULL id NOT VALID`;
 
-describeWithEveryPostgres('a database', () => {
+describeWithEveryPostgres('restores across PostgreSQL versions', () => {
   const servers = new Map<number, FeatureServer & { readonly own: ThrowawayPostgres }>();
   beforeAll(async () => {
     for (const version of MAJORS) {

@@ -170,7 +170,7 @@ describe('the copies of a backup’s snapshots', () => {
   });
 });
 
-describe('waiting', () => {
+describe('waiting for snapshot copies', () => {
   test.each(['ModifyDBSnapshotAttribute', 'CopyDBSnapshot'])(
     'waits for a snapshot that RDS is busy with at %s',
     async (busy) => {
@@ -221,7 +221,7 @@ test('a copy that RDS has not begun yet is waited for, and stays shared', async 
   expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
 });
 
-describe('permanent faults', () => {
+describe('permanent faults of a snapshot copy', () => {
   /** Fails by this, and has ended the other snapshot’s copy all the same; nothing stays shared. */
   async function fails(message: RegExp, remedy = /./) {
     await expect(untilDone()).rejects.toMatchObject({

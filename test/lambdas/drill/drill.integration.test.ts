@@ -78,7 +78,7 @@ describe('a restore test on AWS', () => {
   });
 });
 
-describe('after a failure', () => {
+describe('after a failed restore test', () => {
   test.each(['drillBegin', 'drillRestore', 'drillCheck'])('a failure of %s leaves nothing behind', async (name) => {
     const step = fixture.steps[name];
     if (step === undefined) throw new Error(`there is no step ${name}`);
@@ -152,7 +152,7 @@ describe('after a failure', () => {
   });
 });
 
-describe('a schedule', () => {
+describe('the schedule of restore tests', () => {
   test('the daily check starts a restore test if the last one is old or failed', async () => {
     const frequent = createDrillFixture({ everyDays: 3 });
     await frequent.seal('2026-11-01T00:00:00Z');

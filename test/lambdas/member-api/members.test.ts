@@ -277,7 +277,7 @@ describe('anyone other than the member', () => {
   });
 });
 
-describe('a request', () => {
+describe('a request to the members’ API', () => {
   test('an oversized or malformed request is refused before anything is read', async () => {
     const fixture = createApiFixture();
     const bodies = [
@@ -319,7 +319,7 @@ describe('a request', () => {
   });
 });
 
-describe('what a member has changed', () => {
+describe('a member’s change through the API', () => {
   test('a change starts a check and a delivery at once, and a read does not', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);

@@ -143,7 +143,7 @@ describe('a member’s read-back results', () => {
   });
 });
 
-describe('the history', () => {
+describe('a chain’s history in the members’ API', () => {
   test('is paged by manifest, with every file’s size and digest', async () => {
     const fixture = createApiFixture();
     const history = new ToyHistory(fixture.vault);

@@ -264,7 +264,7 @@ describe('IAM, with the policies of both accounts', () => {
   });
 });
 
-describe('the copy', () => {
+describe('the workflow that copies to the second vault', () => {
   test('the deployed definition matches the build, and is valid States Language', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');

@@ -79,7 +79,7 @@ describe('restore tests on AWS', () => {
   });
 });
 
-describe('an alarm', () => {
+describe('the alarms of restore tests', () => {
   const alarmNamed = (name: string) =>
     Object.values(template.findResources('AWS::CloudWatch::Alarm'))
       .map(({ Properties }) => Properties as AlarmProperties)
@@ -103,7 +103,7 @@ describe('an alarm', () => {
   });
 });
 
-describe('the isolated network', () => {
+describe('the isolated VPC of restore tests', () => {
   const typesOf = () =>
     new Set(Object.values(template.toJSON()['Resources']).map((each) => (each as { Type: string }).Type));
 

@@ -108,7 +108,7 @@ const failing =
     if (call === at && time <= times) throw error;
   };
 
-describe('a backup', () => {
+describe('the backup workflow', () => {
   test('claims the run, plans, backs up stage by stage, and returns the finished backup', async () => {
     const { calls, run } = backup();
     const state = await run();
@@ -177,7 +177,7 @@ describe('a service that is throttled', () => {
   });
 });
 
-describe('a failure', () => {
+describe('a failure in the backup workflow', () => {
   const faults: [string, LedgerholdError][] = [
     ['room', new SourceUnusable('app is a read replica', 'Name the primary.')],
     ['plan', new CyclicOrder(['app', 'app'])],

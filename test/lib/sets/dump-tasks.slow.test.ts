@@ -86,7 +86,7 @@ describe('a node with fargate', () => {
   });
 });
 
-describe('its tasks', () => {
+describe('a node’s Fargate dump tasks', () => {
   let made: ReturnType<typeof deployment>;
   let template: Template;
   beforeAll(() => {

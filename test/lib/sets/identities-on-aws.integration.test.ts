@@ -224,7 +224,7 @@ describe('identities of a deployed node', () => {
   });
 });
 
-describe('the promotion', () => {
+describe('making backed-up identities current', () => {
   test('has nothing to do for a node without identities', async () => {
     const fixture = deployed();
     const before = current(fixture);

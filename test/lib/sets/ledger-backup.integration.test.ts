@@ -46,7 +46,7 @@ beforeAll(() => {
   template = Template.fromStack(made.stack);
 });
 
-describe('the workflow', () => {
+describe('the backup state machine', () => {
   test('the deployed definition matches the build, whatever the config', () => {
     const deployed = extractDefinitionWithStepNames(backup.workflow.stateMachine, backup.steps.all);
     expect({ hint: 'if not: node --run build', definition: loadBuiltWorkflow('backup') }).toMatchObject({
@@ -68,7 +68,7 @@ describe('the workflow', () => {
   });
 });
 
-describe('a step', () => {
+describe('a backup step’s Lambda', () => {
   const environmentOf = ({ lambda }: StepLambda<AnyStep>) => {
     const id = Stack.of(lambda).resolve(lambda.functionArn)['Fn::GetAtt'][0];
     return Object.keys(template.toJSON().Resources[id].Properties.Environment?.Variables ?? {});
@@ -201,7 +201,7 @@ describe('the secret of a node', () => {
   });
 });
 
-describe('the vault', () => {
+describe('the vault’s bucket', () => {
   test('is versioned, locked, private, encrypted with its own key, and outlives the stack', () => {
     template.hasResource('AWS::S3::Bucket', {
       DeletionPolicy: 'RetainExceptOnCreate',

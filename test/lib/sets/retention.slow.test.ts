@@ -34,7 +34,7 @@ const statements = (): [string, Statement][] =>
     (Properties.PolicyDocument.Statement as Statement[]).map((each): [string, Statement] => [id, each]),
   );
 
-describe('retention', () => {
+describe('retention on AWS', () => {
   test('the deployed definition matches the build, and is valid States Language', () => {
     if (backup.retention === undefined) throw new Error('the first group has the retention');
     const { workflow, steps } = backup.retention;

@@ -105,7 +105,7 @@ describe('the users of a participant', () => {
   });
 });
 
-describe('a login', () => {
+describe('logging in to the Ledger API', () => {
   let tokens: Awaited<ReturnType<typeof serve>>;
   let granted: string;
   beforeEach(() => {

@@ -31,7 +31,7 @@ function verdictOf(set: 'a' | 'b') {
   return evaluateInvariants({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
 }
 
-describe('a recorded network', () => {
+describe('a recorded Canton network', () => {
   test('dumps in the right order verify, on the physical synchronizer that both name', () => {
     expect(verdictOf('a')).toMatchObject({
       status: 'proven',
@@ -104,7 +104,7 @@ describe('detecting a database’s role', () => {
   });
 });
 
-describe('a position', () => {
+describe('a Canton node’s ledger position', () => {
   test('a sequencer without blocks has its watermark as position', () => {
     const facts = {
       ...sequencer,

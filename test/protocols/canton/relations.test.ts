@@ -46,7 +46,7 @@ const app = (offset: bigint, more: Facts = {}): Facts => ({
   ...more,
 });
 
-describe('an app', () => {
+describe('a validator app’s dump', () => {
   const participant = read('participant', buildLedgerFacts('500'), splice);
 
   test.each<[string, (id: string) => Facts]>([

@@ -195,7 +195,7 @@ describe('a chain of the Istanbul family', () => {
   });
 });
 
-describe('one flipped bit', () => {
+describe('one flipped bit in a chain file', () => {
   /** The bytes of a file that no hash commits to: what a block's rule drops, and the last header, which nobody names. */
   function looseBytes(blocks: readonly Uint8Array[], seals: readonly (Seal | undefined)[]): (at: number) => boolean {
     const ranges: [number, number][] = [];

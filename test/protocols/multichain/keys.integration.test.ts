@@ -221,7 +221,7 @@ describe('backing up a wallet', () => {
   });
 });
 
-describe('restoring keys', () => {
+describe('restoring a wallet’s keys', () => {
   const captured = async (network: Network, prepare?: (node: MockMultiChainNode) => void): Promise<Buffer> => {
     const stored: Buffer[] = [];
     await using node = await startOwner(network);

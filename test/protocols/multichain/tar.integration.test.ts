@@ -42,7 +42,7 @@ const files = [
   [long, randomBytes(1500)],
 ] as const;
 
-describe('an archive', () => {
+describe('a tar archive of a data folder', () => {
   test('the system’s tar can read it', () => {
     const input = archive(files);
     const names = execFileSync('tar', ['-tf', '-'], { input }).toString().trim().split('\n');

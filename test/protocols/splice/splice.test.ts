@@ -38,7 +38,7 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
     ],
   });
 
-describe('a validator', () => {
+describe('a Splice validator’s backup', () => {
   test('an app ahead of its participant by one is a violation, with both numbers', () => {
     const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
@@ -80,7 +80,7 @@ describe('a validator', () => {
   });
 });
 
-describe('its app', () => {
+describe('a validator’s app', () => {
   const readWith = (...offsets: readonly (readonly [string, string | null])[]) =>
     splice.positions.read('validator-app', buildAppFacts(...offsets));
 
@@ -104,7 +104,7 @@ describe('its app', () => {
   });
 });
 
-describe('its participant', () => {
+describe('a validator’s participant', () => {
   test('an empty participant is refused, since it would start and look healthy', () => {
     const reasons = [buildLedgerFacts(null), buildLedgerFacts('7', { lapi_parameters: buildRows() }), {}].map((facts) =>
       splice.positions.read('participant', facts),

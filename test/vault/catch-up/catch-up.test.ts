@@ -97,7 +97,7 @@ async function expectBothSound(vault: MemoryVault, second: MemoryVault, network?
   expect(await plan(vault, second, network)).toBeUndefined();
 }
 
-describe('an older vault', () => {
+describe('catching up a vault that was rolled back', () => {
   test.each([
     ['behind', []],
     ['forked', [4]],
@@ -186,7 +186,7 @@ describe('an older vault', () => {
     await expectBothSound(vault, second);
   });
 
-  describe('whose lost backup reached the second vault without its manifest', () => {
+  describe('when the lost backup reached the second vault without its manifest', () => {
     /** Both branches have a second backup, for the same slot. */
     async function createInterruptedCopy({ isExpired = false } = {}) {
       const first = new MemoryVault();

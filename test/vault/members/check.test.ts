@@ -28,7 +28,7 @@ function checkFixture() {
   return { ...fixture, away, unusable, check };
 }
 
-describe('with each delivery', () => {
+describe('destination checks during delivery', () => {
   test('an unchecked destination is checked, and then not again for a week', async () => {
     const { act, check, later } = checkFixture();
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });

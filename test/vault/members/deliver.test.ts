@@ -9,7 +9,7 @@ import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 
-describe('delivery', () => {
+describe('delivery to members', () => {
   test('gives every member the same files, and a second delivery has nothing to do', async () => {
     const { vault, history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'));

@@ -235,7 +235,7 @@ const WRONG: readonly Wrong[] = [
   ['proofs of more than was unproven', proofAgain(proof(8), () => ({ proven: 1 })), 'READ_BACK_WRONG', proof(8)],
 ];
 
-describe('what members were given', () => {
+describe('verifying deliveries to members', () => {
   test('deliveries verify by their receipts and read-backs, one line per member', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.findings, report.status]).toEqual([[], [], 'proven']);

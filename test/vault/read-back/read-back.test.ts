@@ -44,7 +44,7 @@ async function copyAndOpen(vault: MemoryVault, keys: Keys, kind: ReadBackRequest
   return { vault, second, read, load: () => readEvidence(reader, node, day(99)) };
 }
 
-describe('backups', () => {
+describe('re-reading stored backups', () => {
   const DUMP = /^sets\/toy-1\/runs\/one\/1\/ledger\./;
   async function createBackups() {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
@@ -145,7 +145,7 @@ describe('backups', () => {
   });
 });
 
-describe('a chain', () => {
+describe('re-reading a stored chain', () => {
   async function createChain() {
     const fixture = await createHistoryFixture(10);
     await fixture.run('one');

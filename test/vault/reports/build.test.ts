@@ -314,7 +314,7 @@ describe('restore tests', () => {
   });
 });
 
-describe('a member', () => {
+describe('a member in the report', () => {
   const assess = async (story: (fixture: ReportFixture) => Promise<unknown>) => {
     const fixture = await createReportFixture();
     await fixture.join(0, 'bank-a');

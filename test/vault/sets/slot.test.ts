@@ -49,7 +49,7 @@ class DyingVault extends MemoryVault {
   }
 }
 
-describe('a slot', () => {
+describe('the lease on a scheduled run', () => {
   test('two runs for one scheduled time make one backup', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
@@ -195,7 +195,7 @@ describe('the order check', () => {
   });
 });
 
-describe('sealing', () => {
+describe('finishing a backup', () => {
   test('simultaneous runs for two scheduled times form one manifest chain', async () => {
     const vault = new MemoryVault();
     await Promise.all(Array.from({ length: 8 }, (_, n) => runToyBackup({ vault, keys }, `slot-${n}`)));

@@ -123,7 +123,7 @@ describe('a summary is ignored', () => {
   });
 });
 
-describe('after a summary', () => {
+describe('after retention has written a summary', () => {
   test('newer backups count, and older ones expire', async () => {
     const vault = small.copy();
     await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);

@@ -67,7 +67,7 @@ async function changed(change: (objects: Objects) => unknown): Promise<TimedVaul
   return copy;
 }
 
-describe('with a checkpoint', () => {
+describe('verifying from a checkpoint', () => {
   test('gives the same result, and reads only what is new', async () => {
     const read = new Set<string>();
     const watched = TimedVault.of(vault);

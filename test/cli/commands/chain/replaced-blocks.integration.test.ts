@@ -36,7 +36,7 @@ async function backUpEarlier(consensus: Consensus): Promise<{ earlier: ToyChain;
 
 const REPLACED = { first: 5, last: 11, set: 'consortium/1' };
 
-describe('replaced blocks', () => {
+describe('blocks that the chain replaced after their backup', () => {
   test.each([
     ['QBFT', qbft, {}],
     ['IBFT', ibft, {}],

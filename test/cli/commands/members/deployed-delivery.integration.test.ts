@@ -86,7 +86,7 @@ describe('members of a deployed network', () => {
     expect((await cli('members', 'check')).json()).toMatchObject({ code: 'CHECK_ASKED', asked: ['bank-a'] });
   });
 
-  describe('that have failed', () => {
+  describe('members whose delivery has failed', () => {
     const vault = () => createFolderVault(join(cwd, 'vault'));
     const fail = async (member: string) => {
       const registry = { vault: vault(), clock: { now: () => new Date() }, network: 'acme' as never, by: 'delivery' };

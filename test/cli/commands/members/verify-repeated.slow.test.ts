@@ -137,7 +137,7 @@ describe('a member that verifies repeatedly', () => {
   });
 });
 
-describe('two members', () => {
+describe('comparing two members’ copies', () => {
   test('members that received different histories find the first manifest that differs', async () => {
     await member('bank-a');
     await member('bank-b', 3, forked);

@@ -349,7 +349,7 @@ describe('other nodes and copies', () => {
   });
 });
 
-describe('private state', () => {
+describe('private transactions', () => {
   const missing = { error: { name: 'PrivateStateMissing' } };
 
   test('with a Tessera in the config, neither apply nor the steps by hand import without PRIVATE_CONFIG', async () => {

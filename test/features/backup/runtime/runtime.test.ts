@@ -62,7 +62,7 @@ const baseOptions = {
 };
 const options = { executionId: 'run-1' };
 
-describe('a run', () => {
+describe('a local workflow run', () => {
   test('passes the state through tasks by path, and returns it', async () => {
     const definition = machine('A', {
       A: task('a', { Parameters: { 'who.$': '$$.Execution.Id', 'n.$': '$.n' }, Next: 'B' }),
@@ -193,7 +193,7 @@ describe('a task that takes too long', () => {
   });
 });
 
-describe('a Map', () => {
+describe('a Map state', () => {
   test('with concurrency 1, an item ends before the next begins', async () => {
     const log: string[] = [];
     const work = async ({ item }: Given) => {
@@ -249,7 +249,7 @@ describe('a Map', () => {
   });
 });
 
-describe('an abort', () => {
+describe('aborting a local workflow run', () => {
   test('aborts running tasks, starts no more, runs the catch handler, and returns the reason', async () => {
     const log: string[] = [];
     const stop = new AbortController();

@@ -6,7 +6,7 @@ const TOP = 2 ** 32;
 const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0, 1, TOP - 1, 2 ** 31));
 const written = (at: number): LogHead => ({ version: at, write: 'written', record: 'written' });
 
-describe('what a log does with a write', () => {
+describe('how the replica’s log classifies a write', () => {
   test('only the next version is appended, also when versions wrap around to 0', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {

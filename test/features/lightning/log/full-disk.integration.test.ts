@@ -8,7 +8,7 @@ import { describeWithMount, withSmallDisk } from '../../../support/small-disk.ts
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
 
-describeWithMount('a full disk', () => {
+describeWithMount('a full disk on the replica', () => {
   test('makes the node wait, and loses no acknowledged write', async () => {
     const parent = mkdtempSync(join(tmpdir(), 'ledgerhold-full-disk-'));
     const disk = join(parent, 'disk');

@@ -34,7 +34,7 @@ describe('the batches of a journal', () => {
   });
 });
 
-describe('a journal', () => {
+describe('the replica’s journal', () => {
   test('recovers everything that the log lost in a power failure', async () => {
     using here = new LogFixture();
     // Four batches fill a file: version 5 is in the other one.

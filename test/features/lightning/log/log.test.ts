@@ -7,7 +7,7 @@ import { addsChannel, toyWrites } from './toy-writes.ts';
 
 const damaged = expect.objectContaining({ name: 'LogDamaged' });
 
-describe('a log', () => {
+describe('the replica’s write log', () => {
   test('loses only a truncated write, and accepts it when it is sent again', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));

@@ -7,7 +7,7 @@ const TEXT = fc.string({
   unit: fc.oneof(fc.constantFrom('"', '\\', '{', '}', ']'), fc.string({ unit: 'binary', minLength: 1, maxLength: 1 })),
 });
 
-describe('messages', () => {
+describe('messages from lightningd', () => {
   test('messages are parsed wherever the stream is split, with any content, with or without blank lines', () => {
     const objects = fc.array(fc.dictionary(TEXT, fc.array(TEXT, { maxLength: 3 }), { maxKeys: 3 }), { maxLength: 4 });
     const gaps = fc.constantFrom('', '\n\n', ' \n');

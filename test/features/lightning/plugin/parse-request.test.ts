@@ -18,7 +18,7 @@ const buildRequest = (params: string): Buffer =>
   Buffer.from(`{"id":7,"method":"db_write","params":{${params}}}`, 'latin1');
 const getWrites = ({ params }: { readonly params?: unknown }) => (params as { readonly writes: unknown }).writes;
 
-describe('a large request', () => {
+describe('parsing a large request from lightningd', () => {
   test('parsing in slices gives the same bytes as parsing at once', () => {
     const pattern = fc.array(fc.constantFrom(...CHARACTERS), { maxLength: 5 }).map((each) => each.join(''));
     const statements = fc.oneof(

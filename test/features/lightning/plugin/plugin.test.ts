@@ -7,7 +7,7 @@ import { ModelNode } from '../../../fakes/lightning/node.ts';
 import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
 import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
 
-describe('the plugin', () => {
+describe('the Lightning plugin', () => {
   let target: MemoryTarget;
   let workers: Worker[];
   let node: ModelNode;

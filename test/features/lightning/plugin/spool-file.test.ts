@@ -9,7 +9,7 @@ import { packStatements } from '../../../../src/features/lightning/statements.ts
 const MANY = 1e6;
 const write = (version: number) => ({ version, statements: [`change ${version}`] });
 
-describe('a spool', () => {
+describe('the plugin’s spool file', () => {
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-spool-file-'));

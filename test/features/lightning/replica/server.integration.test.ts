@@ -16,7 +16,7 @@ const write = (version: number, text = 'a; -- \n ü'): Write => ({
   ],
 });
 
-describe('a replica', () => {
+describe('a Lightning replica', () => {
   test('keeps the writes of each node, also when it starts again', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();

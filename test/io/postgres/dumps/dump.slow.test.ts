@@ -22,7 +22,7 @@ const SENTINEL = 'Sentinel-p4ssword:with\\odd"letters';
 const reading: Reading = { status: 'unknown', reason: 'not asked' };
 const largest = [{ table: 'thing', columns: [], max: 'id' }];
 
-describeWithPostgres('a dump', () => {
+describeWithPostgres('dumping a database', () => {
   let server: ThrowawayPostgres;
   let client: Client;
   let folder: string;

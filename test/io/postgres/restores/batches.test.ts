@@ -17,7 +17,7 @@ async function split(text: string, chunkBytes: number, batchBytes: number, findE
 
 const sizes = [fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 200 })] as const;
 
-describe('batches', () => {
+describe('splitting table data into batches', () => {
   test('COPY batches have all rows, whole, without an end marker', async () => {
     const row = fc.array(fc.constantFrom('a', '\t', '\\\\', '\\\\.', '.', 'ä'), { maxLength: 80 });
     await fc.assert(

@@ -52,7 +52,7 @@ describe('an item of RLP', () => {
   });
 });
 
-describe('a list', () => {
+describe('an RLP list', () => {
   test('reports the offsets of a list’s items', () => {
     const into: number[] = [];
     const list = RLP.encode([Uint8Array.of(1), new Uint8Array(60), [Uint8Array.of(2)]]);
@@ -84,7 +84,7 @@ describe('a list', () => {
   });
 });
 
-describe('a number', () => {
+describe('an RLP number', () => {
   test.each([
     ['00', undefined],
     ['820001', undefined],

@@ -39,7 +39,7 @@ const asked = (monitor: ChainNode, validators: readonly ChainNode[], more: Parti
   ...more,
 });
 
-describe('agreement', () => {
+describe('agreeing with the validators on the last block to export', () => {
   test('ends at the monitor node’s height if all nodes agree, and records each answer', async () => {
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), node('b', 120)]));
     expect(evidence).toMatchObject({ end: { number: 100, hash: hash(0, 100) }, rule: 'all', monitor: 'm' });

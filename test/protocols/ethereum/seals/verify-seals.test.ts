@@ -89,7 +89,7 @@ describe('a chain’s validator signatures', () => {
   });
 });
 
-describe('votes', () => {
+describe('votes on validators', () => {
   /** Three of four vote the fifth in; then three of five vote the first out. */
   const changing = (inHeaders: boolean): Partial<SealedBlock>[] => {
     const five = [...four, e] as Member[];
@@ -190,7 +190,7 @@ describe('votes', () => {
   });
 });
 
-describe('what a genesis says', () => {
+describe('consensus settings in the genesis', () => {
   test('sets validators without votes', async () => {
     const validators = [a, e] as Member[];
     const listed = validators.map(({ name }) => name);
