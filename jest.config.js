@@ -7,6 +7,9 @@ import { listSkippedRehearsals, REHEARSAL_GROUPS } from './test/runner/rehearsal
 process.env.CDK_VALIDATION = 'false';
 // Nor does it record where each resource was created.
 process.env.CDK_CONTEXT_JSON = JSON.stringify({ 'aws:cdk:disable-creation-stack-traces': true });
+// No SDK may ask a metadata service for credentials.
+process.env.AWS_EC2_METADATA_DISABLED = 'true';
+process.env.METADATA_SERVER_DETECTION = 'none';
 // Dozens of tests start `node`, each time with the same hundreds of modules.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
 

@@ -3,14 +3,26 @@
  * `npm run test:rehearsals` runs them all.
  */
 export const REHEARSAL_GROUPS = [
-  ['aws/members/deliver.model', 'io/postgres/every-version.slow'],
+  [
+    'aws/members/deliver.model',
+    'io/postgres/every-version.slow',
+    'emulators/delivery.slow',
+    'emulators/member-api.slow',
+  ],
   [
     'emulators/runbooks.slow',
     'emulators/region-lost.slow',
+    'acceptance/bad-database.slow',
     'emulators/redeploy-second-vault.slow',
     'acceptance/postgres-versions.slow',
   ],
-  ['acceptance/own-cdk-app.slow', 'emulators/redeploy.slow', 'emulators/redeploy-nodes.slow'],
+  [
+    'acceptance/own-cdk-app.slow',
+    'emulators/redeploy.slow',
+    'emulators/redeploy-nodes.slow',
+    'emulators/multichain.slow',
+    'acceptance/one-backup-per-time.slow',
+  ],
 ].map((names) => names.map((name) => `test/${name}.test.ts`));
 
 /** Lists the rehearsals outside group number `group`. Without a number, none is left out. */
