@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { HandlerFactory } from '../command.ts';
 import { renderCompletionScript, SHELLS, type Shell } from '../help/completion.ts';
 
-const CompletionJson = z.object({ shell: z.enum(SHELLS), script: z.string() });
+export const CompletionJson = z.object({ shell: z.enum(SHELLS), script: z.string() });
 
 export function define(command: Command, act: HandlerFactory): void {
   command.addArgument(new Argument('<shell>', 'your shell').choices(SHELLS)).action(

@@ -19,6 +19,8 @@ interface Options extends VaultAccess {
   readonly remember?: string;
 }
 
+export const ConsoleStoppedJson = z.object({});
+
 export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--port <number>', 'the port on 127.0.0.1; default: a free one', parsePort)
@@ -51,7 +53,7 @@ async function runConsole(cli: CliContext, options: Options): Promise<CommandRes
   if (!cli.signal.aborted) await once(cli.signal, 'abort');
   await server.close();
   await service.waitUntilIdle();
-  return { exit: 0, code: 'STOPPED', data: {}, schema: z.object({}), text: ['The console has stopped.'] };
+  return { exit: 0, code: 'STOPPED', data: {}, schema: ConsoleStoppedJson, text: ['The console has stopped.'] };
 }
 
 async function openConsole(cli: CliContext, options: Options): Promise<ConsoleService> {
