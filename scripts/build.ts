@@ -7,8 +7,8 @@ import { bundleDumpTaskProgram, bundleSteps } from '../lib/bundler.ts';
 
 const root = resolve(import.meta.dirname, '..');
 
-/** Packages that are bundled because they are small and nearly every command needs them. All others are external. */
-const BUNDLED = new Set(['commander', 'zod', 'canonicalize', '@bitauth/libauth', 'aws-local-stepfunctions']);
+/** Packages that are bundled because they are small and nearly every command needs them. So are the development dependencies in `inlinedDependencies` of package.json, which are large. */
+const BUNDLED = new Set(['commander', 'zod', 'canonicalize']);
 
 /**
  * Stubs the modules that the local workflow engine imports but never uses here: we validate definitions ourselves, and
@@ -43,7 +43,10 @@ export const getCliBundleOptions = (dependencies: readonly string[], outdir: str
   platform: 'node',
   format: 'esm',
   target: 'node22.15',
-  banner: { js: '#!/usr/bin/env node' },
+  // The inlined AWS clients are CommonJS.
+  banner: {
+    js: "#!/usr/bin/env node\nconst require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);",
+  },
   // Code compares errors by the names of their classes.
   keepNames: true,
   external: dependencies.filter((name) => !BUNDLED.has(name)).flatMap((name) => [name, `${name}/*`]),
@@ -90,12 +93,15 @@ export const getPageBundleOptions = (outdir: string): BuildOptions => ({
 async function main(): Promise<void> {
   const { default: manifest } = await import('../package.json', { with: { type: 'json' } });
   const dist = join(root, 'dist');
-  const { metafile } = await build(getCliBundleOptions(Object.keys(manifest.dependencies), dist));
+  const { metafile } = await build(
+    getCliBundleOptions(Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }), dist),
+  );
   await removeStaleChunks(dist, new Set(Object.keys(metafile?.outputs ?? {}).map((output) => resolve(root, output))));
   await build(getPageBundleOptions(join(dist, 'console')));
   const { emitWorkflows } = await import('./emit-workflows.ts');
   emitWorkflows(join(dist, 'workflows'));
   await build(getCdkBundleOptions(Object.keys(manifest.peerDependencies), dist));
+  await (await import('./result-types.ts')).writeResultTypes(dist);
   // lightningd starts it as a program.
   await chmod(join(dist, 'ledgerhold-lightning-plugin.js'), 0o755);
   // Only the published package needs these folders: a checkout uses the sources.

@@ -7,6 +7,7 @@ import { ROOT, runProgram } from '../support/deploy/tools.ts';
 
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const name = `ledgerhold-${manifest.version}`;
+const archive = `${name}-linux-${process.arch}`;
 let checkout = '';
 
 const run = (...argv: string[]) => runProgram(argv, '', checkout);
@@ -14,7 +15,7 @@ const read = (path: string) => readFileSync(join(checkout, path));
 
 function commit(changes: object): void {
   // The real build takes long, and `own-cdk-app.slow.test.ts` installs what it makes.
-  const scripts = { prepare: 'mkdir dist && touch dist/ledgerhold.js' };
+  const scripts = { prepare: 'mkdir dist && echo "console.log(process.execPath)" > dist/ledgerhold.js' };
   writeFileSync(join(checkout, 'package.json'), JSON.stringify({ ...manifest, scripts, ...changes }));
   run('git', 'add', '.');
   run('git', '-c', 'user.name=test', '-c', 'user.email=test@example.test', 'commit', '--quiet', '--message', 'Test');
@@ -29,13 +30,18 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(checkout, { recursive: true }));
 
-test('a release has the tarball, an SBOM of exactly the run-time packages, and their checksums', () => {
+test('a release has the tarball, an SBOM of the run-time packages, an archive that runs without Node, and their checksums', () => {
   run('sh', 'scripts/release.sh');
   const toLine = (file: string) =>
     `${createHash('sha256')
       .update(read(`release/${file}`))
       .digest('hex')}  ${file}\n`;
-  expect(String(read('release/SHA256SUMS'))).toBe(toLine(`${name}.tgz`) + toLine(`${name}.cdx.json`));
+  expect(String(read('release/SHA256SUMS'))).toBe(
+    toLine(`${name}.tgz`) + toLine(`${name}.cdx.json`) + toLine(`${archive}.tar.gz`),
+  );
+  run('tar', '-xzf', `release/${archive}.tar.gz`, '-C', 'release');
+  expect(run('env', 'PATH=', `release/${archive}/bin/ledgerhold`)).toContain(`${archive}/lib/ledgerhold/node/bin/node`);
+  expect(String(read(`release/${archive}/lib/ledgerhold/node/LICENSE`))).toContain('Node.js is licensed');
   expect(run('tar', '-tf', `release/${name}.tgz`).split('\n')).toEqual(
     expect.arrayContaining(
       ['dist/ledgerhold.js', 'deploy/helm/Chart.yaml', 'SECURITY.md'].map((path) => `package/${path}`),
@@ -46,7 +52,10 @@ test('a release has the tarball, an SBOM of exactly the run-time packages, and t
     .filter(([path, { dev }]) => path !== '' && dev !== true)
     .map(([path, { version }]) => `${path.split('node_modules/').at(-1)}@${version}`);
   expect(sbom.metadata.component).toMatchObject({ name: 'ledgerhold', version: manifest.version });
-  expect(new Set(sbom.components.map((each: Record<string, string>) => each['bom-ref']))).toEqual(new Set(locked));
+  const listed = sbom.components.map((each: Record<string, string>) => each['bom-ref']);
+  const toId = (each: string) => `${each}@${manifest.devDependencies[each]}`;
+  expect(listed).toEqual(expect.arrayContaining([...locked, ...manifest.inlinedDependencies.map(toId)]));
+  expect(listed).not.toContain(toId('jest'));
 });
 
 test('it refuses an existing folder, uncommitted changes, an ignored key, and a chart of another version', () => {

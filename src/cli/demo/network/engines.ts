@@ -1,5 +1,6 @@
 import type { PGlite } from '@electric-sql/pglite';
 import pg from 'pg';
+import { importPglite } from '../../../io/postgres/dumps/pglite-dump.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
 import type { DemoDatabases, Sql } from './databases.ts';
 
@@ -77,7 +78,7 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
 
 export async function startPgliteEngine(): Promise<PgliteEngine> {
   // Loaded lazily: PGlite is 24 MB, and most machines have PostgreSQL.
-  const { PGlite } = await import('@electric-sql/pglite');
+  const { Engine: PGlite } = await importPglite();
   const app = await PGlite.create();
   const participant = await PGlite.create();
   const stop = async () => void (await Promise.all([app.close(), participant.close()]));

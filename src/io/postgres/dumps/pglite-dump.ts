@@ -1,7 +1,8 @@
 import type { PGlite } from '@electric-sql/pglite';
-import { pgDump } from '@electric-sql/pglite-tools/pg_dump';
+import { getErrorCode } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
+import { NoPostgresTools } from '../tool-folder.ts';
 import type { DumpOptions } from './dump.ts';
 import { readDumpSummaryAndFacts } from './reader.ts';
 
@@ -21,7 +22,7 @@ type PgliteDumpOptions = Pick<DumpOptions, 'readPositions' | 'store' | 'clock' |
 export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): Promise<Captured> {
   const startedAt = toInstant(options.clock.now());
   const { rows } = await database.query<{ path: string }>(`SELECT current_setting('search_path') AS path`);
-  const file = await pgDump({ pg: database, args: [...DUMP_ARGS] });
+  const file = await (await importPglite()).pgDump({ pg: database, args: [...DUMP_ARGS] });
   // The connection is still in pg_dump's transaction, with its settings. Restore the search_path for other users.
   await database.exec('ROLLBACK; RESET ALL');
   await database.query(`SELECT set_config('search_path', $1, false)`, [rows[0]?.path]);
@@ -39,4 +40,19 @@ export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): 
 
 async function* toSingleChunkStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   yield bytes;
+}
+
+/** Only the demo and its backups need PGlite, so it is an optional dependency. Rejects with `NoPostgresTools`. */
+export async function importPglite() {
+  try {
+    const { PGlite: Engine } = await import('@electric-sql/pglite');
+    return { Engine, pgDump: (await import('@electric-sql/pglite-tools/pg_dump')).pgDump };
+  } catch (cause) {
+    if (getErrorCode(cause) !== 'ERR_MODULE_NOT_FOUND') throw cause;
+    const remedy =
+      'Install it beside ledgerhold: `npm install --global @electric-sql/pglite-tools@0.4.8 @electric-sql/pglite@0.5.8`.';
+    throw new NoPostgresTools('PGlite, which the demo uses without a PostgreSQL server, is not installed', remedy, {
+      cause,
+    });
+  }
 }

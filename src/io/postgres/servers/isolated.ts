@@ -5,7 +5,7 @@ import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
 import { parseRequiredRoles } from '../dumps/entry-sql.ts';
-import { PLAIN_DUMP } from '../dumps/pglite-dump.ts';
+import { importPglite, PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, RestoreIncomplete, RestoreUntested, UnsupportedDump } from '../errors.ts';
 import { quoteIdentifier } from '../quote.ts';
 import {
@@ -170,7 +170,7 @@ async function ensureDumpRoles(
 /** PostgreSQL in this process, for machines without a server. Only for plain dumps that fit into memory. */
 export async function startIsolatedPglite(): Promise<IsolatedServer> {
   // Loaded only when needed: most machines have PostgreSQL.
-  const { PGlite: Engine } = await import('@electric-sql/pglite');
+  const { Engine } = await importPglite();
   const databases = new Map<string, PGlite>();
   return {
     title: 'PGlite, in this process',
