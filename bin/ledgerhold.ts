@@ -1,4 +1,6 @@
 import { readFileSync } from 'node:fs';
+import { isatty } from 'node:tty';
+import { createAsk } from '../src/cli/ask.ts';
 import { type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
 import { runCommandLine } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
@@ -68,5 +70,6 @@ const code = await runCommandLine(process.argv.slice(2), {
   stdout,
   stderr: process.stderr,
   onSignal: registerTerminationHandler,
+  ...(isatty(0) && isatty(2) && { createAsk: (signal) => createAsk(process.stdin, process.stderr, signal) }),
 });
 await flushAndExit(code);

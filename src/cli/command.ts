@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
 import type { Clock } from '../core/ports.ts';
+import type { Ask } from '../features/setup/discover/discovery.ts';
 import type { ExitCode } from './exit-codes.ts';
 import type { ProgressView } from './render/progress.ts';
 
@@ -16,6 +17,8 @@ export interface CliContext {
   note(line: string): void;
   /** Writes a warning to stderr, also with `--quiet`. */
   warn(line: string): void;
+  /** Asks the person at the terminal. Absent without one, and with `--json`. */
+  readonly ask?: Ask;
   /** Formats all later lines on stderr, including a failure of the command. */
   setLogFormat(format: LogFormat): void;
   /** Replaces the whole screen on stdout. Resolves to false if stdout is closed. */

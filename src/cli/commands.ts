@@ -35,7 +35,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
   'Set up': [
     entry(
       'init',
-      'write ledgerhold.yaml and its keys, or add a deployed stack’s vault and keys to yours',
+      'find a node by its address, and write ledgerhold.yaml, its keys and a service',
       () => import('./commands/init.ts'),
     ),
     entry('doctor', 'check the config, nodes and vault', () => import('./commands/doctor.ts')),

@@ -13,6 +13,8 @@ export interface CliDeps extends Streams {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
+  /** Absent unless a person is at a terminal. */
+  createAsk?(signal: AbortSignal): NonNullable<CliContext['ask']>;
   /** Sees a command's result before it is printed. */
   onResult?(result: CommandResult): void;
   /** Calls `end` on each SIGINT or SIGTERM. Returns a function that stops listening. */
@@ -57,7 +59,8 @@ async function runCommandAndPrintResult(
       const { fetchStackConfig } = await import('../features/shared/stack-config.ts');
       flags = { ...parsed, config: await fetchStackConfig(parsed.stack, deps) };
     }
-    result = await handler(createCliContext(deps, flags, signal));
+    const ask = flags.json ? undefined : deps.createAsk?.(signal);
+    result = await handler({ ...createCliContext(deps, flags, signal), ...(ask && { ask }) });
   });
   try {
     await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });

@@ -33,8 +33,8 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
   afterAll(() => canton.end());
 
   test('the quick start ends with a participant that can be restored', async () => {
-    await using guide = await startGuide('quick-start.md', { env: { PARTICIPANT_DB_URL: canton.url('participant') } });
-    expect(await guide.runThrough('ledgerhold backup')).toContain('participant-1/1');
+    const places = { 'postgres://canton@localhost/participant': canton.url('participant') };
+    await using guide = await startGuide('quick-start.md', { places });
     await guide.run(...guide.remaining);
     expect(await guide.run('ledgerhold verify --json')).toContain('"code":"PROVEN"');
   });
@@ -45,7 +45,10 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
       MEDIATOR_DB_URL: canton.url('mediator'),
       SEQUENCER_DB_URL: canton.url('sequencer'),
     };
-    await using guide = await startGuide('protocols/canton.md', { env });
+    await using guide = await startGuide('protocols/canton.md', {
+      places: { 'postgres://canton@localhost': Object.values(env).join(' ') },
+    });
+    await guide.run('ledgerhold backup');
     await guide.runThrough('restore plan');
     const listUnrestored = await markDatabases(Object.values(env));
     await guide.run(...guide.remaining);
@@ -64,8 +67,12 @@ describeWithPostgres('the commands of the manual, on Splice', () => {
     const validator = await startValidatorEndpoint({ participant: network.who, accepts });
     const stopValidator = stack.adopt(validator.stop, (stop) => stop());
     const env = { VALIDATOR_DB_URL: network.appUrl, PARTICIPANT_DB_URL: network.participantUrl };
-    const places = { 'http://wallet.localhost': new URL(validator.url).origin };
-    await using guide = await startGuide('protocols/splice.md', { env, places });
+    const places = {
+      'postgres://cnadmin@localhost': network.appUrl.replace(/\/[^/]*$/, ''),
+      'http://wallet.localhost': new URL(validator.url).origin,
+    };
+    await using guide = await startGuide('protocols/splice.md', { places });
+    await guide.run('ledgerhold backup');
     await guide.runThrough('restore plan');
 
     await network.halt();

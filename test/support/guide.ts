@@ -39,14 +39,14 @@ export interface Guide extends AsyncDisposable {
   editConfig(edit: (yaml: string) => string): Promise<void>;
 }
 
-/** Runs the page's first block, which is `init`, and replaces the template with the page's config. */
+/** Runs the page's first block, which is `init`, and replaces an example config with the page's. */
 export async function startGuide(page: string, options: GuideOptions = {}): Promise<Guide> {
   const { section, places = {}, programs = {} } = options;
   const substitute = (text: string) =>
     Object.entries(places).reduce((result, [theirs, ours]) => result.replaceAll(theirs, ours), text);
   const [init = '', ...remaining] = readCodeBlocks(page, 'sh', section);
   const config = substitute(readCodeBlocks(page, 'yaml', section)[0] ?? '');
-  if (!/^ledgerhold init[\w -]*$/.test(init)) throw new Error(`${page} must start with init alone, not: ${init}`);
+  if (!/^ledgerhold init.*$/.test(init)) throw new Error(`${page} must start with init alone, not: ${init}`);
 
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-guide-'));
   const home = join(folder, 'home');
@@ -72,7 +72,8 @@ export async function startGuide(page: string, options: GuideOptions = {}): Prom
   const remove = () => rm(folder, { recursive: true, force: true });
   try {
     await run(init);
-    await editConfig((template) => `${config.replace(RECIPIENT, /age1\w{58}/.exec(template)?.[0] ?? '')}\n`);
+    if (!init.includes('://'))
+      await editConfig((template) => `${config.replace(RECIPIENT, /age1\w{58}/.exec(template)?.[0] ?? '')}\n`);
   } catch (error) {
     await remove();
     throw error;
@@ -93,7 +94,7 @@ export async function startGuide(page: string, options: GuideOptions = {}): Prom
 
 /** A page may get a new example address, which no test may call. An `audience` only looks like one. */
 function assertLoopback(text: string): string {
-  const [outside] = /(?<!audience: )\b[a-z][a-z0-9]*:\/\/(?!127\.0\.0\.1[:/])\S+/.exec(text) ?? [];
+  const [outside] = /(?<!audience: )\b[a-z][a-z0-9]*:\/\/(?!(?:[^@\s]*@)?127\.0\.0\.1[:/])\S+/.exec(text) ?? [];
   if (outside !== undefined) throw new Error(`Add ${outside} to the test's places.`);
   return text;
 }

@@ -9,6 +9,7 @@ import {
   toNewConfigJson,
   writeExampleConfigAndGitignore,
 } from '../../features/setup/create-config.ts';
+import type { WorkingConfigRequest } from '../../features/setup/create-working-config.ts';
 import { toStackOutputsJson, writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
 import {
   AdoptedResourcesJson,
@@ -31,11 +32,13 @@ import {
   formatRecoveredConfig,
   formatTakeOver,
 } from '../render/setup.ts';
+import { createConfigFromAddresses } from './init-address.ts';
 import { createAwsConfig } from './init-aws.ts';
 
-interface Flags extends Partial<Omit<RecoverRequest, 'configFile'>> {
+interface Flags
+  extends Partial<Omit<RecoverRequest, 'configFile'>>,
+    Omit<WorkingConfigRequest, 'configFile' | 'addresses' | 'vault'> {
   readonly page?: boolean;
-  readonly protocol: string;
   readonly aws?: boolean;
   readonly outputs?: string;
   readonly retained?: boolean;
@@ -45,18 +48,26 @@ interface Flags extends Partial<Omit<RecoverRequest, 'configFile'>> {
 const OTHER_MODES = ['aws', 'outputs', 'retained'];
 
 export function define(command: Command, act: HandlerFactory): void {
-  const protocol = new Option('--protocol <name>', 'the ledger of the first node, or its Ethereum client').choices(
-    PROTOCOLS_WITH_EXAMPLE,
-  );
+  const protocol = new Option(
+    '--protocol <name>',
+    'without an address: write this ledger’s example; default: splice',
+  ).choices(PROTOCOLS_WITH_EXAMPLE);
   command
-    .addOption(protocol.default(PROTOCOLS_WITH_EXAMPLE[0]))
+    .argument('[address...]', 'postgres://USER@HOST[/DATABASE], and http://… of a validator or a chain’s nodes')
+    .option('--network <name>', 'name the network; default: from the node')
+    .option('--via <command>', 'reach PostgreSQL through this, such as `docker exec -i NAME`')
+    .option('--genesis <file>', 'the chain’s genesis; default: genesis.json')
+    .option('--token-url <url>', 'the validator’s OAuth 2 token endpoint')
+    .option('--client-id <id>', 'its client; set VALIDATOR_CLIENT_SECRET too')
+    .option('--audience <name>', 'its audience; default: https://canton.network.global')
+    .addOption(protocol)
     .addOption(new Option('--aws', 'write a config and a CDK app for AWS').conflicts(['outputs', 'retained']))
     .option('--outputs <file>', 'write a stack’s vault and keys into the config, from `cdk deploy --outputs-file`')
     .option('--retained', 'before redeploying: write what the earlier deployment has left on AWS into the config')
     .addOption(
       new Option(
         '--vault <url>',
-        'on a new machine: fetch the config from this vault, or from the bucket that has it',
+        'with an address: store backups here. Without: fetch the config from this vault or its bucket',
       ).conflicts(OTHER_MODES),
     )
     .option(
@@ -77,12 +88,39 @@ export function define(command: Command, act: HandlerFactory): void {
         'after a lost Region or account: delete the second vault’s stack, and adopt its bucket',
       ).conflicts([...OTHER_MODES, 'vault', 'page']),
     )
-    .action(act(createOrUpdateConfigFile));
+    .action(act(runInit));
+}
+
+const ADDRESS_QUESTION =
+  'Address of the node’s database (postgres://USER@HOST) or RPC (http://HOST:8545); Enter for an example: ';
+
+async function runInit(cli: CliContext, flags: Flags, args: readonly string[]): Promise<CommandResult> {
+  const { protocol, vault, network, via, genesis, tokenUrl, clientId, audience, ...otherModes } = flags;
+  const settings = { network, via, genesis, tokenUrl, clientId, audience };
+  const shouldAsk = args.length === 0 && (protocol ?? vault) === undefined && Object.keys(otherModes).length === 0;
+  const addresses = shouldAsk ? ((await cli.ask?.(ADDRESS_QUESTION))?.match(/\S+/g) ?? []) : args;
+  if (addresses.length === 0) {
+    refuseOptions(settings, 'needs an address', 'Add the address of the node’s database or RPC.');
+    return createOrUpdateConfigFile(cli, { ...flags, protocol: protocol ?? 'splice' });
+  }
+  refuseOptions(otherModes, 'does not go with an address');
+  return createConfigFromAddresses(cli, { ...flags, addresses, configFile: cli.flags.config });
 }
 
 async function createOrUpdateConfigFile(
   cli: CliContext,
-  { protocol, aws, outputs, retained, takeOver, page, vault, publicKey, identity, node }: Flags,
+  {
+    protocol,
+    aws,
+    outputs,
+    retained,
+    takeOver,
+    page,
+    vault,
+    publicKey,
+    identity,
+    node,
+  }: Flags & { readonly protocol: string },
 ): Promise<CommandResult> {
   const configFile = cli.flags.config;
   if (vault !== undefined) {

@@ -12,7 +12,6 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { formatSetId } from '../../core/names.ts';
-import { findAgeIdentityFiles } from '../../local/identity-files.ts';
 import { openDecodedArtifactStream } from '../../vault/artifact.ts';
 import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
@@ -64,8 +63,7 @@ async function checkKeyFileIsGitIgnored(file: string): Promise<readonly CheckFin
 /** Checks the user's copy of the public key. If this machine is lost, no set can be verified without such a copy. */
 function checkPublicKeyCopy(signingKeyFingerprint: string, publicKeyPems: readonly string[] | undefined): CheckFinding {
   if (publicKeyPems === undefined) {
-    const remedy = 'Copy it to another place. `ledgerhold doctor --public-key COPY` compares the copy.';
-    return toWarnFinding('it is not checked that the public key is also kept elsewhere', remedy);
+    return toOkFinding('to compare the copy that you keep elsewhere, add --public-key FILE');
   }
   if (publicKeyPems.some((copy) => toFingerprint(copy) === signingKeyFingerprint)) {
     return toOkFinding('the public key that you keep belongs to the signing key');
@@ -98,30 +96,17 @@ export const encryptionCheck: Check = {
     return [
       toOkFinding(`artifacts are encrypted (${encoding})`),
       ...(await withRecording(ctx, 'doctor --identity FILE', testDecryptionOfNewestSets)),
-      ...(await checkForIdentityFilesNearVault(ctx)),
     ];
   },
 };
-
-/** Warns of age identity files next to the backup: they can be lost or stolen together with it. */
-async function checkForIdentityFilesNearVault({
-  config,
-  path,
-  resolvePath,
-}: CheckContext): Promise<readonly CheckFinding[]> {
-  const { folder } = config.vault;
-  const folders = [resolvePath('.'), path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
-  const files = await findAgeIdentityFiles(new Set(folders));
-  const remedy = 'Move it to another place, best offline. Backups do not need it; restores do.';
-  return files.map((file) => toWarnFinding(`${file}, an age identity, is beside the backup that it may open`, remedy));
-}
 
 /** Decrypts the smallest artifact of each node's newest set, to test the identity before a restore needs it. */
 async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly CheckFinding[]> {
   const { decrypt } = ctx;
   const vault = await ctx.openVault();
   if (decrypt === undefined) {
-    return [toWarnFinding('it is not checked that your key decrypts the backups', 'Run doctor with --identity FILE.')];
+    // `keyCheck` warns if no key has been tried for too long.
+    return [toOkFinding('to test the decryption key that you keep, add --identity FILE')];
   }
   const manifests = await readNewestManifests(ctx);
   if (manifests.length === 0) return [toDecryptionNotTestedWarning('nothing is stored yet')];

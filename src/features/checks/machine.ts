@@ -1,9 +1,14 @@
+import { dirname } from 'node:path';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { findAgeIdentityFiles } from '../../local/identity-files.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { listNodeConfigRisks } from '../backup/warnings.ts';
 import { probeStateFolder } from '../shared/state.ts';
 import type { Check, CheckContext } from './check.ts';
+
+/** The code of the warning that includes an age identity on this machine. */
+export const IDENTITY_HERE = 'IDENTITY_HERE';
 
 /** Reports the risks of the config, and checks this machine's clock. */
 export const machineCheck: Check = {
@@ -11,7 +16,11 @@ export const machineCheck: Check = {
   title: 'this machine',
   run: async (ctx) => {
     const { clock } = ctx;
-    const findings: CheckFinding[] = await collectConfigRisks(ctx);
+    const identities = await listIdentityFileRisks(ctx);
+    const risks = [...(await collectConfigRisks(ctx)), ...identities];
+    const code = identities.length > 0 && { code: IDENTITY_HERE };
+    // One warning, because they make one list: what to change before this machine is lost or broken into.
+    const findings: CheckFinding[] = risks.length === 0 ? [] : [{ level: 'warn', text: risks.join(' '), ...code }];
     const { timeZone } = ctx.config;
     const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
     findings.push(toOkFinding(`time zone ${timeZone}: it is ${local.format(clock.now())} there`));
@@ -22,7 +31,7 @@ export const machineCheck: Check = {
 };
 
 /** Lists each distinct warning once, with the names of the nodes that it applies to. */
-async function collectConfigRisks(ctx: CheckContext): Promise<CheckFinding[]> {
+async function collectConfigRisks(ctx: CheckContext): Promise<string[]> {
   const nodesByRisk = new Map<string, string[]>();
   for (const prepared of ctx.nodes) {
     const { name } = prepared.node;
@@ -32,7 +41,16 @@ async function collectConfigRisks(ctx: CheckContext): Promise<CheckFinding[]> {
       nodesByRisk.set(risk, [...(nodesByRisk.get(risk) ?? []), name]);
     }
   }
-  return [...nodesByRisk].map(([risk, names]) => ({ level: 'warn', text: `${names.join(', ')}: ${risk}` }));
+  return [...nodesByRisk].map(([risk, names]) => `${names.join(', ')}: ${risk}`);
+}
+
+/** Age identity files next to the backup can be lost or stolen together with it. */
+async function listIdentityFileRisks({ config, path, resolvePath }: CheckContext): Promise<string[]> {
+  if (config.encryption === 'none') return [];
+  const { folder } = config.vault;
+  const folders = [resolvePath('.'), path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
+  const files = await findAgeIdentityFiles(new Set(folders));
+  return files.map((file) => `${file}, an age identity, is beside the backup that it may open: move it offline, and test that copy with \`ledgerhold doctor --identity FILE\`.`);
 }
 
 /** Checks that the state folder can be written. A backup that stops a node cannot run without it. */

@@ -17,6 +17,7 @@ import type { Assessment } from '../../core/findings.ts';
 import { restartNodesAndReopenGates } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
 import { haltedCheck } from '../checks/halted.ts';
+import { IDENTITY_HERE } from '../checks/machine.ts';
 import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
@@ -135,9 +136,12 @@ const toResult = ({ config, clock }: Context, check: CheckInfo, findings: readon
 function toReport(results: readonly CheckResult[]): DoctorReport {
   // An unreachable vault fails every check in the same words.
   const isFirst = createFirstOccurrenceFilter(({ text }: CheckFinding) => text);
+  // The warning about an identity on this machine already says to test the copy that is kept.
+  const hasIdentityHere = results.some(({ findings }) => findings.some(({ code }) => code === IDENTITY_HERE));
+  const isCovered = ({ text }: CheckFinding) => hasIdentityHere && text.endsWith(': key never confirmed');
   const checks = results.map((result) => ({
     ...result,
-    findings: result.findings.filter((finding) => finding.level === 'ok' || isFirst(finding)),
+    findings: result.findings.filter((finding) => finding.level === 'ok' || (isFirst(finding) && !isCovered(finding))),
   }));
   const kinds = checks.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];

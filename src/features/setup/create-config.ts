@@ -42,20 +42,33 @@ export async function writeExampleConfigAndGitignore(ctx: BaseContext, request: 
   await assertConfigAbsent(file);
   const { protocol, example } = await readExample(request.protocol);
   const vault = await chooseUnoccupiedVaultFolder(file);
-  // In this order, git never sees the keys, and `init` can be repeated after any failure.
-  const gitignore = await writeGitignore(file);
-  const { keys, recipient } = await createMissingKeys(ctx, dirname(file), {
-    signing: example.includes('./signing-key.pem'),
-    encryption: example.includes(RECIPIENT_PLACEHOLDER),
-  });
-  const text = example.replace('./vault', vault).replace(RECIPIENT_PLACEHOLDER, recipient ?? RECIPIENT_PLACEHOLDER);
-  await writeNewConfig(file, text);
-  const path = (each: string) => resolveUserPath(dirname(file), each);
-  if (keys.some(({ isNew }) => isNew) && existsSync(path(`${vault}/${FORMAT_KEY}`))) {
-    const command = ctx.formatCommand(['init'], { vault: path(vault), publicKey: ['FILE'] });
+  const written = await writeConfigAndKeys(ctx, { ...request, protocol }, example.replace('./vault', vault));
+  const vaultPath = resolveUserPath(dirname(file), vault);
+  if (written.keys.some(({ isNew }) => isNew) && existsSync(join(vaultPath, FORMAT_KEY))) {
+    const command = ctx.formatCommand(['init'], { vault: vaultPath, publicKey: ['FILE'] });
     const message = `${vault} has backups, and the new keys are not theirs. To go on with them, remove the new files and run \`${command}\`.`;
     ctx.report({ type: 'warning', message });
   }
+  return written;
+}
+
+/** Writes `template` as the config, with the keys that it names, their .gitignore and the recovery page. */
+export async function writeConfigAndKeys(
+  ctx: BaseContext,
+  request: NewConfigRequest,
+  template: string,
+): Promise<NewConfig> {
+  const { protocol } = request;
+  const file = ctx.resolvePath(request.configFile);
+  // In this order, git never sees the keys, and `init` can be repeated after any failure.
+  const gitignore = await writeGitignore(file);
+  const { keys, recipient } = await createMissingKeys(ctx, dirname(file), {
+    signing: template.includes('./signing-key.pem'),
+    encryption: template.includes(RECIPIENT_PLACEHOLDER),
+  });
+  const text = template.replace(RECIPIENT_PLACEHOLDER, recipient ?? RECIPIENT_PLACEHOLDER);
+  await writeNewConfig(file, text);
+  const path = (each: string) => resolveUserPath(dirname(file), each);
   return {
     file,
     protocol,
@@ -106,7 +119,7 @@ async function findMissingLines(file: string, lines: readonly string[]): Promise
 }
 
 /** Picks a folder next to the config: `./vault`, unless it has other files. Rejects with `FolderTaken`. */
-async function chooseUnoccupiedVaultFolder(file: string): Promise<string> {
+export async function chooseUnoccupiedVaultFolder(file: string): Promise<string> {
   try {
     await assertOnlyVaultFiles(join(dirname(file), 'vault'));
     return './vault';

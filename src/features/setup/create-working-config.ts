@@ -1,0 +1,163 @@
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { Document, isMap, visit } from 'yaml';
+import * as z from 'zod';
+import { parseConfig } from '../../config/parse.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { NetworkName } from '../../core/names.ts';
+import { listToolFolders } from '../../io/postgres/tool-folder.ts';
+import { readTextFile } from '../../io/text-file.ts';
+import { FORMAT_KEY } from '../../vault/layout.ts';
+import type { Json } from '../shared/json.ts';
+import { FileExists, FileNotWritten } from '../shared/new-file.ts';
+import { resolveUserPath } from '../shared/paths.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { checkVaultLocationSuitability, openVault, parseVaultLocation } from '../shared/vaults.ts';
+import {
+  assertConfigAbsent,
+  chooseUnoccupiedVaultFolder,
+  RECIPIENT_PLACEHOLDER,
+  toNewConfigJson,
+  writeConfigAndKeys,
+} from './create-config.ts';
+import { writeIfAbsent } from './create-keys.ts';
+import { discoverCanton } from './discover/canton.ts';
+import { discoverChain } from './discover/chain.ts';
+import { type Discovery, type DiscoveryContext, type DiscoveryRequest, SECRETS_FOLDER } from './discover/discovery.ts';
+import { installPostgres } from './install-postgres.ts';
+import { NewConfigJson } from './json.ts';
+import { writeServiceUnit } from './service-unit.ts';
+
+export const WorkingConfigJson = NewConfigJson.extend({
+  found: z.array(z.object({ node: z.string(), title: z.string(), parts: z.array(z.string()) })),
+  /** The systemd unit. Null if a file had its name. */
+  unit: z.string().nullable(),
+  /** The major versions whose programs backups or restore tests need, and this machine lacks. */
+  missingPostgres: z.array(z.int()),
+});
+export type WorkingConfig = Json<typeof WorkingConfigJson>;
+
+export interface WorkingConfigRequest extends DiscoveryRequest {
+  readonly configFile: string;
+  readonly network?: string;
+  /** A path or URL. Default: a folder beside the config. */
+  readonly vault?: string;
+}
+
+/**
+ * Finds the nodes at the addresses, and writes their config, keys, secrets and service. Writes nothing until every
+ * address has answered, and never overwrites a file.
+ */
+export async function createWorkingConfig(
+  ctx: DiscoveryContext,
+  request: WorkingConfigRequest,
+): Promise<WorkingConfig> {
+  const file = ctx.resolvePath(request.configFile);
+  const path = (each: string) => resolveUserPath(dirname(file), each);
+  await assertConfigAbsent(file);
+  if (request.network !== undefined && !NetworkName.safeParse(request.network).success)
+    throw new UsageError('--network is not a valid name', 'Write up to 40 lower-case letters, digits and hyphens.');
+  const discovery = await discover(ctx, request);
+  const vault =
+    request.vault === undefined
+      ? { folder: await chooseUnoccupiedVaultFolder(file) }
+      : parseVaultLocation(request.vault, ctx.resolvePath('.'));
+  if (request.vault !== undefined) await checkVaultLocationSuitability(vault, path);
+  const opened = await openVault(vault, path);
+  if ((await opened.stat(FORMAT_KEY)) !== undefined) {
+    const remedy = 'To go on with them, run `ledgerhold init --vault URL --public-key FILE`. Or name an empty vault.';
+    throw new FileExists(`the vault ${opened.url} has backups already`, remedy);
+  }
+  const template = formatConfig(request.network ?? discovery.network, vault, discovery);
+  const files = await omitPresentFiles(discovery.files, path);
+
+  const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
+  // systemd does not start a service whose writable folder is missing.
+  for (const folder of [dirname(file), vaultFolder ?? []].flat()) await createFolder(folder);
+  if (files.some(([name]) => name.includes(SECRETS_FOLDER))) {
+    await createFolder(path(SECRETS_FOLDER), 0o700);
+    await writeIfAbsent(join(path(SECRETS_FOLDER), '.gitignore'), '*\n');
+  }
+  for (const [name, text] of files)
+    await writeIfAbsent(path(name), text, name.includes(SECRETS_FOLDER) ? 0o600 : 0o666);
+  const written = await writeConfigAndKeys(ctx, { ...request, protocol: discovery.protocol }, template);
+  return {
+    ...toNewConfigJson(written),
+    found: [...discovery.found],
+    unit: await writeServiceUnit(ctx, file, vaultFolder),
+    missingPostgres: await offerMissingPostgres(ctx, discovery.postgresVersions),
+  };
+}
+
+function discover(ctx: DiscoveryContext, request: DiscoveryRequest): Promise<Discovery> {
+  const addresses = [...new Set(request.addresses.map((each) => each.trim().replace(/^jdbc:/, '')))];
+  const databases = addresses.filter((each) => /^postgres(ql)?:\/\//.test(each));
+  const web = addresses.filter((each) => /^https?:\/\//i.test(each));
+  if (databases.length + web.length < addresses.length) {
+    const remedy = 'Write a database like postgres://USER@HOST:5432, and a node like http://HOST:8545.';
+    throw new UsageError('an address does not begin with postgres://, http:// or https://', remedy);
+  }
+  return databases.length > 0 ? discoverCanton(ctx, request, databases, web) : discoverChain(ctx, request, web);
+}
+
+const HEADER = ` Every key is explained in docs/config.md. Paths are relative to this file.
+ Restart \`ledgerhold serve\` after a change. The name of the network cannot be changed after the first backup.`;
+
+/** The config, with a placeholder for the recipient. Throws `ConfigInvalid` if the discovery is not a valid one. */
+function formatConfig(network: string, vault: object, { protocol, nodes }: Discovery): string {
+  const isChain = protocol === 'ethereum';
+  const config = {
+    network,
+    vault,
+    encryption: isChain ? 'none' : { recipients: [RECIPIENT_PLACEHOLDER] },
+    signing: { keyFile: './signing-key.pem' },
+    nodes,
+    ...(!isChain && { retention: { keepLast: 12, daily: 14, weekly: 2 } }),
+    restoreTests: { every: isChain ? '30 days' : '7 days' },
+  };
+  const document = new Document(config, { aliasDuplicateObjects: false });
+  document.commentBefore = HEADER;
+  visit(document, (_, node) => {
+    if (isMap(node)) node.flow = Object.values(node.toJSON()).every((value) => typeof value !== 'object');
+  });
+  const text = document.toString({ lineWidth: 0 });
+  parseConfig('the new config', text);
+  return text;
+}
+
+/** Leaves out the files that exist with the same text. Rejects with `FileExists` if one has another. */
+async function omitPresentFiles(files: Discovery['files'], path: (name: string) => string) {
+  for (const [name, text] of files) {
+    if (existsSync(path(name)) && (await readTextFile(path(name), MAX_JSON_FILE_BYTES).catch(() => '')) !== text)
+      throw new FileExists(`${path(name)} exists; it was left as it is`, 'Move it away, or use another folder.');
+  }
+  return [...files].filter(([name]) => !existsSync(path(name)));
+}
+
+async function createFolder(folder: string, mode = 0o777): Promise<void> {
+  await mkdir(folder, { recursive: true, mode }).catch((cause: unknown) => {
+    throw new FileNotWritten(`${folder} cannot be created`, 'Choose a folder that you may write to.', { cause });
+  });
+}
+
+/** Resolves to the versions that are still missing. Downloads only what the person at the terminal agrees to. */
+async function offerMissingPostgres(ctx: DiscoveryContext, versions: readonly number[]): Promise<number[]> {
+  if (versions.length === 0) return [];
+  const installed = await listToolFolders(['pg_dump', 'initdb', 'postgres'], undefined, ctx.childEnv);
+  const missing = versions.filter((version) => !installed.some(({ major }) => major === version));
+  if (missing.length === 0) return [];
+  const answer = await ctx.ask?.(
+    `Backups and restore tests need PostgreSQL ${missing.join(', ')}. Download it? [Y/n] `,
+  );
+  if (answer === undefined || !/^(y|$)/i.test(answer)) return missing;
+  try {
+    await installPostgres(ctx, { versions: missing.map(String) });
+    return [];
+  } catch (error) {
+    if (!(error instanceof LedgerholdError) || ctx.signal.aborted) throw error;
+    ctx.report({ type: 'warning', message: error.message });
+    return missing;
+  }
+}

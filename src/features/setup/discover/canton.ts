@@ -1,0 +1,100 @@
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import { type FoundDatabase, findDatabases } from './databases.ts';
+import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
+import { findIdentities } from './validator.ts';
+
+/** Describes the Canton nodes or the Splice validator whose databases are at `databaseUrls`. */
+export async function discoverCanton(
+  ctx: DiscoveryContext,
+  request: DiscoveryRequest,
+  databaseUrls: readonly string[],
+  webUrls: readonly string[],
+): Promise<Discovery> {
+  const databases = await findDatabases(ctx, databaseUrls, request.via);
+  const groups = groupIntoNodes(databases);
+  if (webUrls.length > 1 || (webUrls.length === 1 && !(groups.length === 1 && groups.every(isValidator)))) {
+    throw new NodeNotFound(
+      'an http address goes only with the two databases of one Splice validator',
+      'Give the databases of the validator app and its participant, or leave the http address out.',
+    );
+  }
+  const files = new Map<string, string>();
+  const nodes = [];
+  const found = [];
+  for (const [index, group] of groups.entries()) {
+    const isSplice = isValidator(group);
+    const participant = group.find(({ role }) => role === 'participant')?.identity ?? undefined;
+    const isSynchronizer = group.some(({ role }) => role !== 'app' && role !== 'participant');
+    const kind = isSplice ? 'validator' : isSynchronizer ? 'synchronizer' : 'participant';
+    const name = `${kind}-${index + 1}`;
+    const components = group.map((database) => {
+      const component = isSplice && database.role === 'app' ? 'validator-app' : nameComponent(database, group);
+      const source = group.find(({ identity }) => database.readsFrom.includes(identity ?? ''));
+      const settings = {
+        ...(!isSplice && component !== database.role && { role: database.role }),
+        ...(!isSplice && source !== undefined && { reads: nameComponent(source, group) }),
+        postgres: toPostgresConfig(ctx, database.url, request.via, (url) =>
+          addSecret(files, `${name}-${component}`, url),
+        ),
+      };
+      return [component, settings] as const;
+    });
+    nodes.push({
+      name,
+      protocol: isSplice ? 'splice' : 'canton',
+      every: '4 hours',
+      ...(isSplice && {
+        ...(participant !== undefined && { participant }),
+        identities: await findIdentities(ctx, request, { name, participant, url: webUrls[0] }, files),
+      }),
+      components: Object.fromEntries(components),
+    });
+    const parts = group.map((each) => `${each.role} database ${each.name}`);
+    found.push({ node: name, title: `${isSplice ? 'Splice' : 'Canton'} ${kind}`, parts });
+  }
+  const [, hint = 'canton', namespace = ''] = databases.find(({ identity }) => identity)?.identity?.split('::') ?? [];
+  const words = `${hint.slice(0, 30)} ${namespace.slice(4, 12)}`.toLowerCase().match(/[a-z0-9]+/g) ?? ['canton'];
+  const postgresVersions = [...new Set(databases.map(({ major }) => major))];
+  return { protocol: nodes[0]?.protocol ?? 'canton', network: words.join('-'), nodes, files, found, postgresVersions };
+}
+
+/** A sequencer and its members must be backed up in order, so they are one node. Other participants are one each. */
+function groupIntoNodes(databases: readonly FoundDatabase[]): FoundDatabase[][] {
+  const participants = databases.filter(({ role }) => role === 'participant');
+  const findSource = ({ name, readsFrom }: FoundDatabase) => {
+    const isOnlyCandidate = readsFrom.length === 0 && participants.length === 1;
+    const source = participants.find(({ identity }) => isOnlyCandidate || readsFrom.includes(identity ?? ''));
+    if (source !== undefined) return source;
+    throw new NodeNotFound(
+      `the participant of the app database ${name} was not found`,
+      'Give the addresses of both databases: the app’s and its participant’s.',
+    );
+  };
+  const owners = databases.map((each) => (each.role === 'app' ? findSource(each) : each));
+  if (databases.some(({ role }) => role === 'sequencer')) return [[...databases]];
+  return [...Map.groupBy(databases, (_, at) => participants.find((each) => each === owners[at])).values()];
+}
+
+function isValidator(group: readonly FoundDatabase[]): boolean {
+  const apps = group.filter(({ role }) => role === 'app');
+  if (apps.length < 2 || group.some(({ role }) => role === 'sequencer')) return apps.length === 1 && group.length === 2;
+  throw new NodeNotFound(
+    `the app databases ${apps.map(({ name }) => name).join(', ')} read from the same participant`,
+    'Give the addresses of the app’s and the participant’s database that the validator uses.',
+  );
+}
+
+function nameComponent(database: FoundDatabase, group: readonly FoundDatabase[]): string {
+  const peers = group.filter(({ role }) => role === database.role);
+  return peers.length === 1 ? database.role : `${database.role}-${peers.indexOf(database) + 1}`;
+}
+
+function toPostgresConfig(ctx: DiscoveryContext, url: string, via: string | undefined, hide: (url: string) => object) {
+  const { password, sslRootCert, sslMode } = parseConnection({ url, ...(via !== undefined && { via }) });
+  // A service starts in another folder. Behind `via`, the path is one of that other place.
+  const absolute =
+    sslRootCert === undefined || via !== undefined || !sslMode.startsWith('verify')
+      ? url
+      : url.replace(/(?<=[?&]sslrootcert=)[^&]*/, () => encodeURIComponent(ctx.resolvePath(sslRootCert)));
+  return { url: password === undefined ? absolute : hide(absolute), ...(via !== undefined && { via }) };
+}

@@ -1,0 +1,102 @@
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { MAX_JSON_FILE_BYTES } from '../../../core/input/limits.ts';
+import { tryParseJson } from '../../../core/json.ts';
+import { createJsonRpcClient } from '../../../io/json-rpc.ts';
+import { readTextFile } from '../../../io/text-file.ts';
+import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { CLIENTS, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
+import { toRpcEndpoint } from '../../../protocols/ethereum/nodes/address.ts';
+import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
+import { findGenesisDifferences } from '../../../protocols/ethereum/restore/genesis-check.ts';
+import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
+import { systemRetryTiming } from '../../../protocols/retry.ts';
+import { createHttpCalls } from '../../shared/ledger-ports.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
+
+const GENESIS = './genesis.json';
+
+/** Describes the Ethereum chain of these nodes. Blocks are read from the first, and all must confirm them. */
+export async function discoverChain(
+  ctx: DiscoveryContext,
+  request: DiscoveryRequest,
+  [first = '', ...others]: readonly string[],
+): Promise<Discovery> {
+  const { client, node, genesisHash } = await inspectNode(ctx, first, request.protocol);
+  for (const url of others) {
+    const other = await inspectNode(ctx, url, client);
+    if (other.genesisHash !== genesisHash)
+      throw new NodeNotFound(
+        `${other.node.name} is on another chain than ${node.name}`,
+        'Give the nodes of one chain.',
+      );
+  }
+  const program = client === 'besu' ? 'besu' : 'geth';
+  if (!ctx.childEnv['PATH']?.split(delimiter).some((folder) => existsSync(join(folder, program)))) {
+    const message = `Restore tests need the client, and ${program} is not on PATH. Install it, or name it as \`restore.binary\`.`;
+    ctx.report({ type: 'warning', message });
+  }
+  const files = new Map<string, string>();
+  const validators = [first, ...others].map((url, index) => {
+    const name = `node-${index + 1}`;
+    // A login, a path or a query may have a key.
+    return { name, rpc: /^https?:\/\/[^/?#@]*\/?$/i.test(url) ? url : addSecret(files, `chain-${name}`, url) };
+  });
+  const genesis = await readGenesis(ctx, request.genesis, node);
+  if (genesis !== undefined) files.set(GENESIS, genesis);
+  const config = { name: 'chain', protocol: 'ethereum', client, enabled: true, monitor: { rpc: validators[0]?.rpc } };
+  return {
+    protocol: 'ethereum',
+    network: `chain-${genesisHash.slice(2, 10)}`,
+    nodes: [{ ...config, validators, ...(genesis !== undefined && { restore: { genesis: GENESIS } }) }],
+    files,
+    found: [{ node: 'chain', title: `${client} chain`, parts: [first, ...others].map((url) => new URL(url).host) }],
+    postgresVersions: [],
+  };
+}
+
+async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: string | undefined) {
+  const { host = 'the node' } = URL.parse(url.replace(/\/\/.*@/s, '//')) ?? {};
+  const endpoint = toRpcEndpoint({ name: host, url });
+  const http = createHttpCalls(signal, { maxBytes: RPC_BODY_BYTES }).http([endpoint.url]);
+  const batch = await createJsonRpcClient({ ...endpoint, http })(
+    [{ method: 'web3_clientVersion', params: [] }],
+    signal,
+  );
+  const [answer] = batch.kind === 'answers' ? batch.outcomes : [];
+  const version = answer !== undefined && 'result' in answer ? String(answer.result) : '';
+  const client = detectClientFromVersionText(version) ?? CLIENTS.find((name) => name === fallback);
+  if (client === undefined) {
+    const remedy = `Name its client with --protocol: ${CLIENTS.join(', ')}. For other ledgers, give --protocol and no address.`;
+    throw new NodeNotFound(`${host} does not say that it is Geth, GoQuorum or Besu`, remedy);
+  }
+  const node = openChainNode({ ...endpoint, ...systemRetryTiming, client, http });
+  const [genesisHash = ''] = await node.fetchHashes([0], signal);
+  return { client, node, genesisHash };
+}
+
+/** No node serves its genesis file, and a restore starts from it. */
+async function readGenesis(ctx: DiscoveryContext, given: string | undefined, node: ChainNode) {
+  const file =
+    given ?? (existsSync(ctx.resolvePath(GENESIS)) ? GENESIS : await ctx.ask?.('Path of the chain’s genesis file: '));
+  if (file === undefined || file === '') {
+    const message = 'Without the genesis file, the chain cannot be restored or tested. Name it as `restore.genesis`.';
+    ctx.report({ type: 'warning', message });
+    return undefined;
+  }
+  const createError = (why: string) =>
+    new UsageError(`the genesis ${file} ${why}`, 'Give the genesis file that the nodes run with: --genesis FILE.');
+  const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch(() => {
+    throw createError('cannot be read');
+  });
+  const genesis = tryParseJson(text);
+  if (typeof genesis !== 'object' || genesis === null || !('config' in genesis) || describeGenesisFormError(genesis))
+    throw createError('is not a genesis file');
+  for await (const block of node.streamBlocks(0, 0, ctx.signal)) {
+    const differing = findGenesisDifferences(genesis, block, await createKeccak256());
+    if (differing.length > 0)
+      throw createError(`belongs to another chain: ${differing.join(', ')} differ from block 0`);
+  }
+  return text;
+}

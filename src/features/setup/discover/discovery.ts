@@ -1,0 +1,47 @@
+import { defineError } from '../../../core/errors.ts';
+import type { BaseContext } from '../../shared/context.ts';
+
+/** The addresses lead to no node, or to several that cannot be told apart. */
+export const NodeNotFound = defineError('NodeNotFound', 'usage');
+
+export const SECRETS_FOLDER = 'ledgerhold-secrets';
+
+/** Asks the person at the terminal. Resolves to an empty text if they give no answer. */
+export type Ask = (question: string, options?: { readonly isSecret: boolean }) => Promise<string>;
+
+export interface DiscoveryContext extends BaseContext {
+  /** Undefined without a terminal. */
+  readonly ask: Ask | undefined;
+}
+
+export interface DiscoveryRequest {
+  /** Of databases, their server, a validator's API or a chain's nodes. They may have passwords, so never print them. */
+  readonly addresses: readonly string[];
+  readonly protocol?: string;
+  readonly via?: string;
+  readonly genesis?: string;
+  readonly tokenUrl?: string;
+  readonly clientId?: string;
+  readonly audience?: string;
+}
+
+/** What was found at the addresses. Finding it writes nothing. */
+export interface Discovery {
+  readonly protocol: string;
+  /** A name for the config's `network`. */
+  readonly network: string;
+  /** The config's `nodes`. */
+  readonly nodes: readonly object[];
+  /** The texts of the files that `nodes` name, by their path from the config's folder. */
+  readonly files: ReadonlyMap<string, string>;
+  readonly found: readonly { readonly node: string; readonly title: string; readonly parts: string[] }[];
+  /** The major versions of the databases' servers. */
+  readonly postgresVersions: readonly number[];
+}
+
+/** Adds a secret to `files`, and returns the config's reference to it. */
+export function addSecret(files: Map<string, string>, name: string, secret: string): { file: string } {
+  const file = `./${SECRETS_FOLDER}/${name}`;
+  files.set(file, `${secret}\n`);
+  return { file };
+}

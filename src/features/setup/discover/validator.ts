@@ -1,0 +1,66 @@
+import { UnsafeAuthRefused } from '../../../io/oauth.ts';
+import { fetchIdentities } from '../../../protocols/splice/identities.ts';
+import { NotAnAdministrator } from '../../../protocols/splice/identities-errors.ts';
+import { ServiceUrl } from '../../../protocols/values.ts';
+import { createHttpCalls } from '../../shared/ledger-ports.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { addSecret, type DiscoveryContext, type DiscoveryRequest } from './discovery.ts';
+
+/** The defaults of Splice's docker compose. */
+const DEFAULT_AUDIENCE = 'https://canton.network.global';
+const DEFAULT_USER = 'administrator';
+
+const SIGN_IN = 'Give the validator’s own OAuth 2 client: --token-url, --client-id, and VALIDATOR_CLIENT_SECRET.';
+
+interface Validator {
+  readonly name: string;
+  readonly participant: string | undefined;
+  readonly url: string | undefined;
+}
+
+/** Resolves to the config's `identities`, after the validator has given them out with these settings. */
+export async function findIdentities(
+  ctx: DiscoveryContext,
+  request: DiscoveryRequest,
+  { name, participant, url: given }: Validator,
+  files: Map<string, string>,
+): Promise<object> {
+  const address = given ?? (await ctx.ask?.(`Address of ${name}, such as http://wallet.localhost (Enter: none): `));
+  if (address === undefined || address === '') {
+    const message = `${name}: without its http address, its keys are backed up only inside the participant’s database. See docs/protocols/splice-identities.md.`;
+    ctx.report({ type: 'warning', message });
+    return { keptElsewhere: 'in the participant’s database, or in its KMS' };
+  }
+  if (!ServiceUrl.safeParse(address).success)
+    throw new UsageError(
+      `the address of ${name} is not valid`,
+      'Write it like http://wallet.localhost, without a login.',
+    );
+  const url = new URL(address).pathname === '/' ? new URL('/api/validator', address).href : address;
+  const audience = request.audience ?? DEFAULT_AUDIENCE;
+  const tryLogin = async (auth: Parameters<typeof fetchIdentities>[0]['auth'], ...origins: string[]) => {
+    const http = createHttpCalls(ctx.signal).http([url, ...origins]);
+    const calls = { http, now: () => ctx.clock.now(), signal: ctx.signal };
+    (await fetchIdentities({ url, auth, registered: participant }, calls)).body.fill(0);
+  };
+  if (request.tokenUrl === undefined) {
+    const auth = { unsafe: { user: DEFAULT_USER, audience } };
+    try {
+      await tryLogin(auth);
+      return { url, auth };
+    } catch (error) {
+      if (!(error instanceof NotAnAdministrator || error instanceof UnsafeAuthRefused)) throw error;
+    }
+  }
+  const require = async (value: string | undefined, what: string, isSecret = false) => {
+    const answer = value ?? (await ctx.ask?.(`${name}’s OAuth 2 ${what}: `, { isSecret })) ?? '';
+    if (answer === '') throw new UsageError(`${name} needs a login, and its ${what} is missing`, SIGN_IN);
+    return answer;
+  };
+  const tokenUrl = await require(request.tokenUrl, 'token URL');
+  if (!ServiceUrl.safeParse(tokenUrl).success) throw new UsageError('the token URL is not a web address', SIGN_IN);
+  const client = { tokenUrl, clientId: await require(request.clientId, 'client id'), audience };
+  const secret = await require(ctx.childEnv['VALIDATOR_CLIENT_SECRET'], 'client secret', true);
+  await tryLogin({ ...client, clientSecret: async () => secret }, tokenUrl);
+  return { url, auth: { ...client, clientSecret: addSecret(files, `${name}-client-secret`, secret) } };
+}

@@ -1,0 +1,46 @@
+import { readFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import type { BaseContext } from '../shared/context.ts';
+import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { writeIfAbsent } from './create-keys.ts';
+import { SECRETS_FOLDER } from './discover/discovery.ts';
+
+/** Root starts the PostgreSQL of a restore test as another user. */
+const ROOT_CAPABILITIES = 'CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_KILL CAP_SETGID CAP_SETUID';
+
+const escapeSpecifiers = (text: string): string => text.replaceAll('%', '%%');
+const quote = (text: string): string => JSON.stringify(escapeSpecifiers(text));
+
+/**
+ * Writes the example's systemd unit beside the config, for this user and this installation. Resolves to its path, or to
+ * null if a file has that name.
+ */
+export async function writeServiceUnit(
+  { actor, childEnv }: BaseContext,
+  configFile: string,
+  vaultFolder: string | undefined,
+): Promise<string | null> {
+  const folder = dirname(configFile);
+  const command = [process.execPath, join(PACKAGE_ROOT, 'dist/ledgerhold.js'), 'serve', '--config', configFile];
+  const writable = ['/var/lib/ledgerhold', ...(vaultFolder === undefined ? [] : [vaultFolder])];
+  const isInTemp = [...command, ...writable].some((path) => /^(\/var)?\/tmp\//.test(path));
+  const settings: Readonly<Record<string, string>> = {
+    Documentation: `file:${escapeSpecifiers(encodeURI(join(PACKAGE_ROOT, 'docs/serve.md')))}`,
+    ExecStart: command.map((word) => quote(word).replaceAll('$', '$$$$')).join(' '),
+    User: childEnv['PATH'] ? `${actor}\nEnvironment=${quote(`PATH=${childEnv['PATH']}`)}` : actor,
+    EnvironmentFile: `-${escapeSpecifiers(join(folder, SECRETS_FOLDER, 'env'))}`,
+    ReadWritePaths: writable.map(quote).join(' '),
+    ProtectHome: 'read-only',
+    ...(isInTemp && { PrivateTmp: 'no\nReadWritePaths=/tmp' }),
+    ...(process.getuid?.() === 0 && { CapabilityBoundingSet: ROOT_CAPABILITIES }),
+  };
+  const example = await readFile(join(PACKAGE_ROOT, 'examples/systemd/ledgerhold.service'), 'utf8');
+  const unit = example
+    .slice(example.indexOf('[Unit]'))
+    .replace(/^(\w+)=.*$/gm, (line, key: string) => (key in settings ? `${key}=${settings[key]}` : line));
+  const name = basename(configFile)
+    .replace(/\.ya?ml$/, '')
+    .replace(/[^\w.-]/g, '-');
+  const file = join(folder, `${name === 'ledgerhold' ? name : `ledgerhold-${name}`}.service`);
+  return (await writeIfAbsent(file, unit)) ? file : null;
+}

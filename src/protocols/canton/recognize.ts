@@ -1,0 +1,33 @@
+import type { Facts } from '../../core/sets/facts.ts';
+import { hasRows, hasTable } from '../tables.ts';
+import { canton } from './canton.ts';
+import { readAppSourceParticipants } from './relations.ts';
+import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
+
+export interface Recognized {
+  readonly role: string;
+  /** Null if the role has none, or if it cannot be read. */
+  readonly identity: string | null;
+  /** The participants that an app reads from. */
+  readonly readsFrom: readonly string[];
+}
+
+/** A sequencer's database may have an orderer's rows too, so the sequencer comes first. */
+const READERS = Object.entries({
+  participant: participantReader,
+  mediator: mediatorReader,
+  sequencer: sequencerReader,
+  cantonbft: ordererReader,
+  app: appReader,
+});
+
+/** Tells a database's role from the answers to Canton's position queries. Undefined if it has no node's data. */
+export function recognizeDatabase(facts: Facts): Recognized | undefined {
+  // Only an app has an app's tables, whereas every Canton node has those of all the others.
+  const [role] =
+    READERS.find(([name, { marks }]) => marks.some((mark) => (name === 'app' ? hasTable : hasRows)(facts, mark))) ?? [];
+  if (role === undefined) return undefined;
+  const reading = canton.positions.read(role, facts);
+  const { readsFrom = [] } = role === 'app' ? readAppSourceParticipants(facts) : {};
+  return { role, identity: reading.status === 'known' ? reading.identity : null, readsFrom };
+}

@@ -1,0 +1,86 @@
+import { spawn } from 'node:child_process';
+import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { startValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
+import {
+  createTempFolder,
+  describeWithGeth,
+  dumpGenesis,
+  sendTransactions,
+  startDev,
+} from '../../support/chain/geth.ts';
+import { PROGRAM, waitForResult } from '../../support/cli/world.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+import { startToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
+import { startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
+
+const run = (cwd: string, args: string[], env = {}) =>
+  waitForResult(spawn(process.execPath, [PROGRAM, ...args], { cwd, env: { ...process.env, ...env } }));
+
+/** Resolves to the output of `init`, and the config. */
+async function expectProtected(cwd: string, args: string[], env = {}): Promise<string> {
+  const init = await run(cwd, ['init', ...args], env);
+  expect(init).toMatchObject({ status: 0, stdout: expect.stringContaining('systemctl enable') });
+  expect(await run(cwd, ['serve', '--once'], env)).toMatchObject({
+    status: 0,
+    stderr: expect.stringMatching(/restore test.*passed/),
+  });
+  const { findings } = JSON.parse((await run(cwd, ['doctor', '--json'], env)).stdout);
+  expect(findings.filter(({ level, check }: Record<string, string>) => level !== 'ok' && check !== 'machine')).toEqual(
+    [],
+  );
+  expect(findings.filter(({ level }: Record<string, string>) => level !== 'ok').length).toBeLessThanOrEqual(1);
+  return init.stdout + init.stderr + (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8'));
+}
+
+describeWithPostgres('init with an address', () => {
+  test('protects a Canton participant, and writes nothing after a wrong address or password', async () => {
+    await using stack = new AsyncDisposableStack();
+    const canton = stack.adopt(await startToySynchronizer({ fsync: 'on', full_page_writes: 'on' }), (each) =>
+      each.end(),
+    );
+    canton.start();
+    await canton.oneEvent();
+    await canton.stop();
+    await using folder = await createTempFolder();
+    const url = canton.url('participant');
+    const { password } = new URL(url);
+    for (const wrong of [url.replace(password, 'wrong-one'), `${url}-typo`, url.replace('postgres://', '')]) {
+      const { status, stderr } = await run(folder.path, ['init', wrong]);
+      expect([status, stderr.includes(password), stderr.includes('wrong-one')]).toEqual([2, false, false]);
+    }
+    expect(await readdir(folder.path)).toEqual([]);
+    const text = await expectProtected(folder.path, [url.replace(`:${password}`, '')], { PGPASSWORD: password });
+    expect(text).toContain('Canton participant');
+    expect(text).not.toContain(password);
+    expect(await run(folder.path, ['init', url])).toMatchObject({ status: 2 });
+  });
+
+  test('protects a Splice validator, given only its participant’s database and its API', async () => {
+    await using stack = new AsyncDisposableStack();
+    const network = stack.adopt(await startPostgresDemoNetwork(), (each) => each.stop());
+    const api = stack.adopt(await startValidatorEndpoint({ participant: network.who, accepts: () => true }), (each) =>
+      each.stop(),
+    );
+    await using folder = await createTempFolder();
+    expect(await expectProtected(folder.path, [network.participantUrl, api.url])).toContain('validator-app:');
+  });
+});
+
+describeWithGeth('1.17.8', 'init with an address', (binary) => {
+  test('protects a chain', async () => {
+    await using data = await createTempFolder();
+    await using folder = await createTempFolder();
+    await using stack = new AsyncDisposableStack();
+    const first = stack.adopt(await startDev(binary, data.path), (each) => each.stop());
+    await first.stop();
+    await writeFile(join(folder.path, 'genesis.json'), await dumpGenesis(binary, data.path));
+    const node = stack.adopt(await startDev(binary, data.path), (each) => each.stop());
+    await sendTransactions(node, 2);
+    await mkdir(join(data.path, 'bin'));
+    await symlink(binary, join(data.path, 'bin/geth'));
+    const env = { PATH: `${join(data.path, 'bin')}:${process.env['PATH']}` };
+    expect(await expectProtected(folder.path, [node.url], env)).toContain('client: geth');
+  });
+});
