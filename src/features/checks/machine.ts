@@ -50,7 +50,10 @@ async function listIdentityFileRisks({ config, path, resolvePath }: CheckContext
   const { folder } = config.vault;
   const folders = [resolvePath('.'), path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
   const files = await findAgeIdentityFiles(new Set(folders));
-  return files.map((file) => `${file}, an age identity, is beside the backup that it may open: move it offline, and test that copy with \`ledgerhold doctor --identity FILE\`.`);
+  return files.map(
+    (file) =>
+      `${file}, an age identity, is beside the backup that it may open: move it offline, and test that copy with \`ledgerhold doctor --identity FILE\`.`,
+  );
 }
 
 /** Checks that the state folder can be written. A backup that stops a node cannot run without it. */

@@ -185,7 +185,7 @@ describe('doctor', () => {
       ((await cli('doctor', ...args)).json()['findings'] as { check: string; level: string }[])
         .filter(({ check }) => check === 'signing')
         .map(({ level }) => level);
-    expect(await readMessages()).toEqual(['ok', 'warn']);
+    expect(await readMessages()).toEqual(['ok', 'ok']);
     expect(await readMessages('--public-key', await old.signer.fingerprint())).toEqual(['ok', 'ok']);
     expect(await readMessages('--public-key', await generateKeys().signer.fingerprint())).toEqual(['ok', 'fail']);
   });

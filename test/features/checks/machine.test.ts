@@ -10,7 +10,7 @@ test('doctor reports a risk once, listing all affected nodes', async () => {
     databases: new Map([['participant', { url: `postgres://u@${host}:5432/d` }]]),
   });
   const context = {
-    config: { vault: { folder: '/tmp' }, timeZone: 'UTC' },
+    config: { vault: { folder: '/tmp' }, encryption: 'none', timeZone: 'UTC' },
     path: (name: string) => name,
     nodes: [nodeNamed('one', 'localhost'), nodeNamed('away', '192.0.2.8'), nodeNamed('two', 'localhost')],
     clock: { now: () => new Date('2026-11-01T00:00:00Z') },
