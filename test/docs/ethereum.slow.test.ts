@@ -1,4 +1,4 @@
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
@@ -36,23 +36,20 @@ describeWithGeth('1.17.8', 'the commands of the manual, on Ethereum', (binary) =
     const { blocks, genesis } = await mineChain(binary);
     await using monitor = await startFakeEthereumNode({ blocks });
     await using bankA = await startFakeEthereumNode({ blocks });
-    await using bankB = await startFakeEthereumNode({ blocks });
+    const files = { 'genesis.json': genesis };
     const places = {
       'http://10.0.0.5:8545': monitor.url,
       'https://rpc.bank-a.example.com': bankA.url,
-      'https://rpc.bank-b.example.com': bankB.url,
     };
-    await using guide = await startGuide(PAGE, { section: 'Start', places, programs: { geth: binary } });
-    await writeFile(join(guide.home, 'genesis.json'), genesis);
+    await using guide = await startGuide(PAGE, { section: 'Start', places, files, programs: { geth: binary } });
     await guide.run(...guide.remaining);
     const exported = join(guide.home, 'restored.rlp');
     await runGeth(binary, ['--datadir', join(guide.home, 'restored'), 'export', exported]);
     expect((await readFile(exported)).equals(Buffer.concat(blocks))).toBe(true);
 
-    await using newcomer = await startGuide(PAGE, { section: 'Start', places });
-    await writeFile(join(newcomer.home, 'genesis.json'), genesis);
+    await using newcomer = await startGuide(PAGE, { section: 'Start', places, files });
     await guide.run(`ledgerhold history --format kaleido > '${newcomer.home}/history.json'`);
-    await cp(join(guide.home, 'vault/chain/consortium'), join(newcomer.home, 'files'), { recursive: true });
+    await cp(join(guide.home, 'vault/chain/chain'), join(newcomer.home, 'files'), { recursive: true });
     await newcomer.run(...readCodeBlocks(PAGE, 'sh', 'Coming from Kaleido'));
     expect(await newcomer.run('ledgerhold verify --all --json')).toContain('"code":"PROVEN"');
   });

@@ -23,6 +23,8 @@ interface GuideOptions {
   /** The page's addresses and paths, each with the test's own. */
   readonly places?: Readonly<Record<string, string>>;
   readonly env?: Readonly<Record<string, string>>;
+  /** What the folder has before `init`, by name. */
+  readonly files?: Readonly<Record<string, string>>;
   /** Further programs on PATH, by name. */
   readonly programs?: Readonly<Record<string, string>>;
 }
@@ -71,6 +73,7 @@ export async function startGuide(page: string, options: GuideOptions = {}): Prom
   };
   const remove = () => rm(folder, { recursive: true, force: true });
   try {
+    for (const [name, text] of Object.entries(options.files ?? {})) await writeFile(join(home, name), text);
     await run(init);
     if (!init.includes('://'))
       await editConfig((template) => `${config.replace(RECIPIENT, /age1\w{58}/.exec(template)?.[0] ?? '')}\n`);

@@ -5,7 +5,7 @@ import { Document, isMap, visit } from 'yaml';
 import * as z from 'zod';
 import { parseConfig } from '../../config/parse.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { MAX_JSON_FILE_BYTES } from '../../core/input/limits.ts';
+import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { NetworkName } from '../../core/names.ts';
 import { listToolFolders } from '../../io/postgres/tool-folder.ts';
 import { readTextFile } from '../../io/text-file.ts';

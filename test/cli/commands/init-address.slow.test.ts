@@ -10,7 +10,7 @@ import {
   sendTransactions,
   startDev,
 } from '../../support/chain/geth.ts';
-import { PROGRAM, waitForResult } from '../../support/cli/world.ts';
+import { PROGRAM, waitForResult } from '../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { startToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
 import { startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';

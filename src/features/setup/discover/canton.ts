@@ -1,5 +1,5 @@
 import { parseConnection } from '../../../io/postgres/connection.ts';
-import { type FoundDatabase, findDatabases } from './databases.ts';
+import { type FoundDatabase, findDatabases, setPassword } from './databases.ts';
 import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
 import { findIdentities } from './validator.ts';
 
@@ -33,8 +33,8 @@ export async function discoverCanton(
       const settings = {
         ...(!isSplice && component !== database.role && { role: database.role }),
         ...(!isSplice && source !== undefined && { reads: nameComponent(source, group) }),
-        postgres: toPostgresConfig(ctx, database.url, request.via, (url) =>
-          addSecret(files, `${name}-${component}`, url),
+        postgres: toPostgresConfig(ctx, database.url, request.via, (password) =>
+          addSecret(files, `${name}-${component}`, password),
         ),
       };
       return [component, settings] as const;
@@ -89,12 +89,12 @@ function nameComponent(database: FoundDatabase, group: readonly FoundDatabase[])
   return peers.length === 1 ? database.role : `${database.role}-${peers.indexOf(database) + 1}`;
 }
 
-function toPostgresConfig(ctx: DiscoveryContext, url: string, via: string | undefined, hide: (url: string) => object) {
+function toPostgresConfig(ctx: DiscoveryContext, url: string, via: string | undefined, hide: (password: string) => object) {
   const { password, sslRootCert, sslMode } = parseConnection({ url, ...(via !== undefined && { via }) });
   // A service starts in another folder. Behind `via`, the path is one of that other place.
   const absolute =
     sslRootCert === undefined || via !== undefined || !sslMode.startsWith('verify')
       ? url
       : url.replace(/(?<=[?&]sslrootcert=)[^&]*/, () => encodeURIComponent(ctx.resolvePath(sslRootCert)));
-  return { url: password === undefined ? absolute : hide(absolute), ...(via !== undefined && { via }) };
+  return { url: setPassword(absolute, ''), ...(password !== undefined && { password: hide(password) }), ...(via !== undefined && { via }) };
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { MAX_JSON_FILE_BYTES } from '../../../core/input/limits.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
 import { tryParseJson } from '../../../core/json.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
 import { readTextFile } from '../../../io/text-file.ts';

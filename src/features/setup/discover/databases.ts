@@ -117,7 +117,6 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   );
 }
 
-const setPassword = (url: string, password: string): string =>
-  password === ''
-    ? url
-    : url.replace(/^(\w+:\/\/[^:@]*)[^/]*@/, (_, user) => `${user}:${encodeURIComponent(password)}@`);
+/** An empty password removes the address's own. */
+export const setPassword = (url: string, password: string): string =>
+  url.replace(/^(\w+:\/\/[^:/]*)(?::[^/]*)?@/, (_, user) => `${user}${password && `:${encodeURIComponent(password)}`}@`);
