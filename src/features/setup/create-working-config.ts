@@ -14,7 +14,7 @@ import type { Json } from '../shared/json.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { checkVaultLocationSuitability, openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { openStore, parseVaultLocation } from '../shared/vaults.ts';
 import {
   assertConfigAbsent,
   chooseUnoccupiedVaultFolder,
@@ -64,8 +64,8 @@ export async function createWorkingConfig(
     request.vault === undefined
       ? { folder: await chooseUnoccupiedVaultFolder(file) }
       : parseVaultLocation(request.vault, ctx.resolvePath('.'));
-  if (request.vault !== undefined) await checkVaultLocationSuitability(vault, path);
-  const opened = await openVault(vault, path);
+  const { vault: opened, probe } = await openStore(vault, { path });
+  if (request.vault !== undefined) await probe(false);
   if ((await opened.stat(FORMAT_KEY)) !== undefined) {
     const remedy = 'To go on with them, run `ledgerhold init --vault URL --public-key FILE`. Or name an empty vault.';
     throw new FileExists(`the vault ${opened.url} has backups already`, remedy);

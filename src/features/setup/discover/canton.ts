@@ -89,12 +89,21 @@ function nameComponent(database: FoundDatabase, group: readonly FoundDatabase[])
   return peers.length === 1 ? database.role : `${database.role}-${peers.indexOf(database) + 1}`;
 }
 
-function toPostgresConfig(ctx: DiscoveryContext, url: string, via: string | undefined, hide: (password: string) => object) {
+function toPostgresConfig(
+  ctx: DiscoveryContext,
+  url: string,
+  via: string | undefined,
+  hide: (password: string) => object,
+) {
   const { password, sslRootCert, sslMode } = parseConnection({ url, ...(via !== undefined && { via }) });
   // A service starts in another folder. Behind `via`, the path is one of that other place.
   const absolute =
     sslRootCert === undefined || via !== undefined || !sslMode.startsWith('verify')
       ? url
       : url.replace(/(?<=[?&]sslrootcert=)[^&]*/, () => encodeURIComponent(ctx.resolvePath(sslRootCert)));
-  return { url: setPassword(absolute, ''), ...(password !== undefined && { password: hide(password) }), ...(via !== undefined && { via }) };
+  return {
+    url: setPassword(absolute, ''),
+    ...(password !== undefined && { password: hide(password) }),
+    ...(via !== undefined && { via }),
+  };
 }

@@ -119,4 +119,7 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
 
 /** An empty password removes the address's own. */
 export const setPassword = (url: string, password: string): string =>
-  url.replace(/^(\w+:\/\/[^:/]*)(?::[^/]*)?@/, (_, user) => `${user}${password && `:${encodeURIComponent(password)}`}@`);
+  url.replace(
+    /^(\w+:\/\/[^:/]*)(?::[^/]*)?@/,
+    (_, user) => `${user}${password && `:${encodeURIComponent(password)}`}@`,
+  );
