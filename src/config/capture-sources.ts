@@ -63,7 +63,16 @@ function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: 
  * A task has no access to this machine's files, programs and environment. It needs a plain address, or an AWS secret
  * with the address.
  */
-function getAddressIfUsableByDumpTask({ url, password, database, sslRootCert, via, tools }: PostgresConfig) {
+function getAddressIfUsableByDumpTask({
+  url,
+  password,
+  database,
+  sslRootCert,
+  via,
+  tools,
+  pgbackrest,
+}: PostgresConfig) {
+  if (pgbackrest?.backup === true) return undefined;
   if ([password, database, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
   if (typeof url === 'string') return { url };
   const arn = url.secretsManager;

@@ -3,7 +3,7 @@ import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
 import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
-import { getLedger, getProtocol, listNonDatabaseComponents } from '../protocols/registry.ts';
+import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { listChainCompanionNodes } from './payloads.ts';
 import { createProblem } from './problems.ts';
@@ -78,8 +78,33 @@ export function findNodeNameAndTopologyProblems(
             ),
           ]
         : []),
+      ...(isSetNode(node) ? findPgBackRestProblems(node, nodes.slice(0, index), path, sourceMap) : []),
       ...(isSetNode(node) ? findComponentProblems(node, path, sourceMap) : []),
     ];
+  });
+}
+
+const getStanzaKey = ({ postgres }: Pick<ComponentConfig, 'postgres'>): string | undefined =>
+  postgres?.pgbackrest?.backup === true ? `${postgres.via} ${postgres.pgbackrest.stanza}` : undefined;
+
+function findPgBackRestProblems(
+  node: SetNode,
+  earlier: readonly AnyNode[],
+  path: Path,
+  sourceMap: SourceMap,
+): Problem[] {
+  const taken = earlier.filter(isSetNode).flatMap(({ components }) => Object.values(components).map(getStanzaKey));
+  const stops = getSetLedger(node.protocol).writers?.(node) !== undefined;
+  return Object.entries(node.components).flatMap(([component, each]) => {
+    const key = getStanzaKey(each);
+    if (key === undefined) return [];
+    const message = taken.includes(key)
+      ? 'another node is backed up with this stanza, and a restore would roll both back. Give each its own server'
+      : (stops || each.postgres?.volume !== undefined || node.fargate !== undefined) &&
+        'pgBackRest backs up a running server from this machine. Remove `quiesce`, `volume` and `fargate`, or `backup`';
+    return message
+      ? [createProblem([...path, 'components', component, 'postgres', 'pgbackrest'], message, sourceMap)]
+      : [];
   });
 }
 

@@ -35,6 +35,11 @@ export const Postgres = z.strictObject({
         .string()
         .startsWith('/')
         .describe('Data folder of the server, such as /var/lib/postgresql/15/main. Restores make a new one beside it'),
+      backup: z.boolean().optional().describe('Each run takes a pgBackRest backup of the server, and no dump'),
+      repo: z.int().min(1).max(256).optional().describe('The repository for these backups. Default: 1'),
+      fullEvery: Seconds.optional().describe(
+        'Time between two full backups; the others are incremental. Default: 7 days',
+      ),
     })
     .optional()
     .describe('Where pgBackRest archives the server’s log. `restore plan --at` restores by it'),

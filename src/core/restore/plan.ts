@@ -14,9 +14,9 @@ import {
 } from '../names.ts';
 import { describeRestoreLossWithoutIdentities, findIdentitiesAbsence } from '../sets/absent-identities.ts';
 import type { Manifest } from '../sets/manifest.ts';
+import { getPhysicalBackupId } from '../sets/pgbackrest.ts';
 import type { Invariant } from '../sets/positions.ts';
 import { Artifact } from '../sets/receipts.ts';
-import { getVolumeSnapshotId } from '../sets/volumes.ts';
 import { RdsIdentifier, SnapshotReference } from '../snapshots/snapshots.ts';
 import { LeftOut } from './left-out.ts';
 import { describeSettingsNotRestored } from './rds-settings.ts';
@@ -271,17 +271,17 @@ function assertNoSourceRestoredWithoutReader(
 /** Throws `VolumeShared` unless all components on a volume are restored: a volume can only be restored entirely. */
 function assertNoPartialVolume(manifest: Manifest, componentsToRestore: readonly Part[]): void {
   for (const { component } of componentsToRestore) {
-    const volume = getVolumeSnapshotId(manifest, component);
+    const volume = getPhysicalBackupId(manifest, component);
     const other = manifest.components.find(
-      (part) => getVolumeSnapshotId(manifest, part.component) === volume && !componentsToRestore.includes(part),
+      (part) => getPhysicalBackupId(manifest, part.component) === volume && !componentsToRestore.includes(part),
     );
     if (volume !== undefined && other !== undefined) throw new VolumeShared(component, other.component);
   }
 }
 
 export const VolumeShared = defineError('VolumeShared', 'refused', (restored: string, staying: string) => [
-  `${restored} and ${staying} are on the same volume, which can only be restored as a whole`,
-  'Restore all components of this volume together.',
+  `${restored} and ${staying} are on the same volume or server, which can only be restored as a whole`,
+  'Restore all its components together.',
 ]);
 
 const NotInSet = defineError('NotInSet', 'usage', (component: string, set: string) => [

@@ -1,6 +1,6 @@
 import type { Manifest } from './manifest.ts';
 
-/** A snapshot of a volume that we made for an attempt at a slot. */
+/** A snapshot of a volume, or a pgBackRest backup of a server, that we made for an attempt at a slot. */
 export interface ManagedVolumeSnapshot {
   readonly kind: 'volume';
   /** The snapshot's namespace and name in Kubernetes, or its Region and id on EC2. */

@@ -20,6 +20,7 @@ import type { LocalCapture } from './capture/captures.ts';
 import { readReusableChunks, storeChunks } from './capture/chunks.ts';
 import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
+import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
 import { createValidatingPositionReader } from './capture/positions.ts';
 import { awaitSnapshotAndStoreReference } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
@@ -48,6 +49,7 @@ export function createComponentCaptureFactory(
     ports.dumper === undefined
       ? createOneTimeQuiesceIfConfigured(ctx, prepared, { ...ports, env, onBegun })
       : undefined;
+  const physical = ports.dumper === undefined ? createPgBackRestCaptures(prepared, { ...ports, env }) : undefined;
   const takeVolume =
     quiesce === undefined && ports.dumper === undefined
       ? createRunningVolumeCapture(prepared, { ...ports, env, onBegun })
@@ -55,7 +57,7 @@ export function createComponentCaptureFactory(
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
-      const capture = {
+      const capture = physical?.get(component) ?? {
         ...createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce),
         ...(takeVolume && getDatabaseVolumes(node).has(component) && { take: takeVolume }),
       };

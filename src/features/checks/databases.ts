@@ -1,3 +1,4 @@
+import { getIntervalSeconds } from '../../config/every.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -7,6 +8,7 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
+import { describeOutgrownDump, OUTGROWN_REMEDY } from '../../core/sets/outgrown-dumps.ts';
 import { type Reading } from '../../core/sets/positions.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { requireCompatiblePgDump } from '../../io/postgres/dumps/tool.ts';
@@ -15,6 +17,7 @@ import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import { listUnreadableObjects } from '../../io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '../../io/postgres/tools.ts';
+import { assertStanzaFitsServer } from '../../io/postgres/wal/repository.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import { createValidatingPositionReader } from '../backup/capture/positions.ts';
@@ -23,6 +26,7 @@ import { NotTheOwner } from '../restore/apply/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../restore/plan/sources.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
+import { getDatabaseRepositories } from '../shared/pgbackrest.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Checks that every database is reachable, can be dumped, belongs to its component, and has a readable position. */
@@ -68,9 +72,20 @@ async function checkDatabase(
         ...checkRemoteTlsVerification(part.component, source),
       ];
     }
+    const repository = getDatabaseRepositories(node).get(part.component);
+    if (repository !== undefined) {
+      await assertStanzaFitsServer(repository, source, { environment, signal: ctx.signal });
+      return [
+        toOkFinding(`${about}, backed up by pgBackRest as ${repository.stanza}`),
+        toPositionFinding(part.component, reading),
+        ...checkRemoteTlsVerification(part.component, source),
+      ];
+    }
+    const outgrown = describeOutgrownDump(part.component, snapshot.bytes, getIntervalSeconds(node));
     const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, { environment });
     return [
       toOkFinding(`${about}, dumped by pg_dump ${tool.version}`),
+      ...(outgrown === undefined ? [] : [toWarnFinding(outgrown, OUTGROWN_REMEDY)]),
       toPositionFinding(part.component, reading),
       ...checkRemoteTlsVerification(part.component, source),
       ...(await checkDumpAndRestorePermissions(part.component, source, restoreSource, { environment })),

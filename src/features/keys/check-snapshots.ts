@@ -5,7 +5,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import { matchesSnapshotReferenceTags, type RdsTarget } from '../../core/restore/rds.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
-import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
+import { getPhysicalBackupId } from '../../core/sets/pgbackrest.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
@@ -13,6 +13,7 @@ import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { listRdsSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';
+import { createPgBackRestVerifier } from '../verify/pgbackrest.ts';
 import { createVolumeSnapshotVerifier } from '../verify/volume-snapshots.ts';
 import type { Blocker } from './blocker.ts';
 
@@ -92,7 +93,11 @@ export async function listUncopiedSnapshotBlockers(
 
 /** Checks that each volume snapshot of a set still exists: the vault has only their names. */
 export async function checkVolumeSnapshotsExist(ctx: Context, { value }: StoredManifest): Promise<Blocker[]> {
-  return (await createVolumeSnapshotVerifier(ctx)(value)).map(({ level, text: what }) =>
+  const findings = [
+    ...(await createVolumeSnapshotVerifier(ctx)(value)),
+    ...(await createPgBackRestVerifier(ctx)(value)),
+  ];
+  return findings.map(({ level, text: what }) =>
     level === 'violation'
       ? { kind: 'violation', what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }
       : { kind: 'unknown', what, remedy: 'Run `ledgerhold rotation status` where the storage can be reached.' },
@@ -104,12 +109,12 @@ export const listBlockersForKeysOnlyInVolumes = (secondVault: Vault, { value }: 
   value.components
     .filter(
       ({ component }) =>
-        getVolumeSnapshotId(value, component) !== undefined &&
+        getPhysicalBackupId(value, component) !== undefined &&
         getSetKeyFingerprints(value.facts, component) !== undefined,
     )
     .map(({ component }) => ({
       kind: 'external',
-      what: `the volume snapshot with the keys of ${component} has no copy for ${secondVault.url}, and nothing makes one`,
+      what: `the physical backup with the keys of ${component} has no copy for ${secondVault.url}, and nothing makes one`,
       remedy:
         'Only dumps are copied. If the snapshot is enough for you, remove `secondVault` from the config, and run `ledgerhold rotation status`.',
     }));

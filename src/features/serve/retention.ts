@@ -24,7 +24,8 @@ import { toRetentionFailure, toRetentionResults } from '../../vault/sets/retenti
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
-import { getMaxRestorableAgeHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
+import { getMaxRestorableAgeHours, openRdsJanitor } from '../shared/node-snapshots.ts';
+import { openPhysicalBackupJanitor } from '../shared/pgbackrest.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import { type ServeContext } from './context.ts';
@@ -65,7 +66,7 @@ export async function prepareNodeRetention(
     vault: ctx.vault,
     location: config.vault,
     rds: await openRdsJanitor(config, node),
-    volumes: await openVolumeJanitor(ctx, config, node),
+    volumes: await openPhysicalBackupJanitor(ctx, config, node),
   };
   return prepareRetention(ctx, first, node, getKeepCounts(config, node), inspected);
 }

@@ -2,8 +2,8 @@ import { formatCount } from '../../core/format-count.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
+import { getPhysicalBackupId } from '../../core/sets/pgbackrest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
 import { findEbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -64,7 +64,7 @@ async function readProtections(vault: Vault, { set, status, isExpired }: Backup)
   if (set === undefined || status === 'violated') return ['unknown'];
   const protections: Protection[] = [];
   for (const { component, artifacts } of set.receipts) {
-    if (getVolumeSnapshotId(set.manifest, component) !== undefined) {
+    if (getPhysicalBackupId(set.manifest, component) !== undefined) {
       const volume = findEbsVolume(set.manifest, component);
       protections.push(volume === undefined ? 'unknown' : volume.key === undefined ? 'plain' : 'AWS KMS');
     }

@@ -1,6 +1,6 @@
 import { formatCount } from '../../core/format-count.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
-import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
+import { findPgBackRestReference, getPhysicalBackupId } from '../../core/sets/pgbackrest.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -115,7 +115,9 @@ async function findCopyProblem(
   if (backup.set === undefined) return undefined;
   const { manifest } = backup.set;
   for (const { component, artifacts } of manifest.components) {
-    if (getVolumeSnapshotId(manifest, component) !== undefined)
+    if (findPgBackRestReference(manifest, component) !== undefined)
+      return { text: `${component} is in pgBackRest, which is not copied` };
+    if (getPhysicalBackupId(manifest, component) !== undefined)
       return { text: `${component} is a volume snapshot, which is not copied` };
     if (!artifacts.some(isSnapshotReferenceKey)) continue;
     const copy = await readOrAddFinding([], backup.key, () =>

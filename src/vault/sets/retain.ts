@@ -7,6 +7,7 @@ import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
+import { getPhysicalBackupId } from '../../core/sets/pgbackrest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import {
   decideRetention,
@@ -16,12 +17,7 @@ import {
   type RetentionPolicy,
 } from '../../core/sets/retention.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
-import {
-  getVolumeSnapshotId,
-  type ManagedVolumeSnapshot,
-  type VolumeListing,
-  wasLocationListed,
-} from '../../core/sets/volumes.ts';
+import { type ManagedVolumeSnapshot, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
 import { isSnapshotAvailable, isSnapshotReferenceKey, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -243,7 +239,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
  */
 const hasLeftVault = (stored: StoredSet): boolean =>
   stored.tombstone !== undefined &&
-  (getVolumeSnapshotIds(stored).size > 0 || getSetArtifacts(stored).some(isSnapshotReferenceKey));
+  (getPhysicalBackupIds(stored).size > 0 || getSetArtifacts(stored).some(isSnapshotReferenceKey));
 
 /** The key of a set's first missing or incomplete file, or the id of such a snapshot of a volume. */
 async function findMissingKey(request: RetentionRequest, set: LiveSet, sizes: StoredSets['sizes']) {
@@ -253,7 +249,7 @@ async function findMissingKey(request: RetentionRequest, set: LiveSet, sizes: St
   if (wrong === undefined) return findDamagedChunkKey(request.vault, set.stored, isDamaged);
   // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
   return (
-    (sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined) ?? wrong.key
+    (sizes.get(wrong.key) === wrong.size ? getPhysicalBackupIds(set.stored).get(wrong.key) : undefined) ?? wrong.key
   );
 }
 
@@ -406,11 +402,11 @@ const hasCompleteSnapshot = ({ snapshots }: SetWithSnapshots, referenceKey: stri
   return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isSnapshotAvailable(snapshot));
 };
 
-/** Maps the vault key of each artifact that refers to a volume snapshot to that snapshot's id. */
-const getVolumeSnapshotIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<string, string> =>
+/** Maps the vault key of each artifact that refers to a volume snapshot or pgBackRest backup to its id. */
+const getPhysicalBackupIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<string, string> =>
   new Map(
     value.components.flatMap(({ component, artifacts: [reference] }) => {
-      const volume = getVolumeSnapshotId(value, component);
+      const volume = getPhysicalBackupId(value, component);
       return volume === undefined || reference === undefined ? [] : [[reference.key, volume]];
     }),
   );
@@ -421,7 +417,7 @@ const shouldSnapshotBeInListing = (
   referenceKey: string,
   { snapshots, volumes }: RetentionRequest,
 ): boolean => {
-  const volume = getVolumeSnapshotIds(stored).get(referenceKey);
+  const volume = getPhysicalBackupIds(stored).get(referenceKey);
   if (volume !== undefined) return volumes !== undefined && wasLocationListed(volumes, volume);
   return snapshots !== undefined && isSnapshotReferenceKey({ key: referenceKey });
 };
@@ -434,7 +430,7 @@ function attachSnapshots(
 ): SetWithSnapshots {
   const { network, node, slot, fence, components } = stored.manifest.value;
   const snapshots = new Map<string, ExternalSnapshot>();
-  for (const [key, id] of getVolumeSnapshotIds(stored)) {
+  for (const [key, id] of getPhysicalBackupIds(stored)) {
     const volume = volumeSnapshots.find((each) => each.id === id && each.slot === slot && each.fence === fence);
     if (volume !== undefined) snapshots.set(key, volume);
   }
@@ -458,11 +454,14 @@ async function findReasonsBlockingSetDeletion(
   for (const { seq, stored } of sets) {
     if (snapshots === undefined && getSetArtifacts(stored).some(isSnapshotReferenceKey))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');
-    const elsewhere = [...getVolumeSnapshotIds(stored).values()].find(
+    const elsewhere = [...getPhysicalBackupIds(stored).values()].find(
       (id) => volumes === undefined || !wasLocationListed(volumes, id),
     );
     if (elsewhere !== undefined)
-      users.set(seq, `it has a snapshot of a volume, ${elsewhere}, and the config does not name this place any more`);
+      users.set(
+        seq,
+        `it has ${elsewhere.startsWith('pgbackrest:') ? 'a backup in pgBackRest' : 'a snapshot of a volume'}, ${elsewhere}, and the config does not name this place any more`,
+      );
   }
   return users;
 }

@@ -2,6 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
+import { PGBACKREST_BACKUP, parsePgBackRestReading } from '../../core/sets/pgbackrest.ts';
 import {
   type ComponentReading,
   evaluateInvariants,
@@ -122,7 +123,8 @@ async function readArtifactPositions(
   try {
     const decoded = openDecodedArtifactStream(options.vault, artifact, options.decrypt, { reuseBuffer: true });
     const opened = countStreamBytes(decoded, (n) => options.onBytes?.(n, key));
-    const reader: ContentReader | undefined = protocol.contents?.[content];
+    const reader: ContentReader | undefined =
+      content === PGBACKREST_BACKUP ? parsePgBackRestReading : protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
     if (reader !== undefined) return await parseBufferedThenWipe(opened, reader);
     const { facts } = await readDumpSummaryAndFacts(content, opened, protocol.positions.queries);

@@ -1,6 +1,7 @@
 import { formatCount } from '../../core/format-count.ts';
 import { type ManifestLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { findPgBackRestReference } from '../../core/sets/pgbackrest.ts';
 import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { type HistoryReport } from '../chain/verify-history.ts';
@@ -61,6 +62,11 @@ export function listUnverifiableClaims(
     [sets.length > 0, 'ACTS', 'the records of restore tests, restores, holds and takeovers'],
     [isInSnapshot, 'SNAPSHOTS', 'that the snapshots exist, and their positions: only RDS has them'],
     [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names. `--deep` looks for them'],
+    [
+      unexpiredManifests.some((set) => set.components.some(({ component }) => findPgBackRestReference(set, component))),
+      'PGBACKREST',
+      'what pgBackRest’s backups hold: `--deep` looks for them, and a restore test reads them',
+    ],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
     [chains.length > 0, 'RUNS', 'the records of each chain export, such as its first block'],
     [members.length > 0, 'REGISTRY', 'the newest settings of members: they are not signed'],

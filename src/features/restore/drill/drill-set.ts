@@ -4,8 +4,15 @@ import type { ByteFilter, Clock } from '../../../core/ports.ts';
 import { type LoadProgress } from '../../../core/restore/progress.ts';
 import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
 import type { DrillRecord } from '../../../core/sets/drill.ts';
+import {
+  findPgBackRestReference,
+  formatPgBackRestId,
+  PGBACKREST_BACKUP,
+  type PgBackRestReference,
+} from '../../../core/sets/pgbackrest.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
+import { type RestoredServer, startServerFromPgBackRest } from '../../../io/postgres/servers/from-pgbackrest.ts';
 import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers/isolated.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
@@ -15,9 +22,11 @@ import {
   type VerifySetOptions,
   verifySetStructureAndLoad,
 } from '../../../vault/verify/verified-set.ts';
+import { UsageError } from '../../shared/usage-error.ts';
 import { VolumeNotDrilled } from '../apply/errors.ts';
 import {
   assertReadingsMatchCaptureAndInvariants,
+  getAttestedPositions,
   parseReadingOrThrow,
   type RestoredReading,
   type RestoreProtocol,
@@ -31,6 +40,8 @@ export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions
   /** Absent if nothing is encrypted. */
   readonly decrypt?: ByteFilter;
   readonly startServer: (spec: ServerSpec) => Promise<IsolatedServer>;
+  /** The folder for servers that pgBackRest restores. */
+  readonly dir?: string | undefined;
   readonly clock: Clock;
   /** Starts the node's software on the restored databases at the end. */
   readonly start?: StartOptions;
@@ -95,10 +106,13 @@ async function restoreAndCheckInTemporaryServers(
   options: DrillOptions,
 ): Promise<void> {
   const servers = new Map<string, IsolatedServer>();
+  const physical = new Map<string, RestoredServer>();
   const parts = set.proof.artifacts.map((part) => ({ ...part, spec: getServerSpec(set, part) }));
+  if (options.start !== undefined && parts.some(({ artifact }) => artifact.content === PGBACKREST_BACKUP))
+    throw new UsageError('--start cannot start a node on a pgBackRest backup', 'Leave out --start.');
   try {
     for (const { artifact, spec } of parts) {
-      if (artifact.content in VOLUME_CONTENTS) continue;
+      if (artifact.content in VOLUME_CONTENTS || artifact.content === PGBACKREST_BACKUP) continue;
       if (restoreProtocol.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
       const server = await runStep('start a server of its own', async () => {
         const value = await options.startServer(spec);
@@ -114,18 +128,22 @@ async function restoreAndCheckInTemporaryServers(
         await runStep(`restore ${part.component}`, () => Promise.reject(new VolumeNotDrilled(part.component)));
         return;
       }
-      const reading = await restorePartAndReadPosition(
-        part,
-        restoreProtocol,
-        servers.get(getServerKey(part.spec)),
-        runStep,
-        options,
-      );
-      const attested = set.proof.receipts.get(part.component)?.end?.value.reading;
+      const reference = findPgBackRestReference(set.manifest.value, part.component);
+      const reading = reference
+        ? await runStep(`restore ${part.component}`, () =>
+            restoreFromPgBackRest({ ...part, reference }, restoreProtocol, physical, options),
+          )
+        : await restorePartAndReadPosition(
+            part,
+            restoreProtocol,
+            servers.get(getServerKey(part.spec)),
+            runStep,
+            options,
+          );
       restored.push({
         component: part.component,
         role: part.role,
-        attested,
+        ...getAttestedPositions(set.proof.receipts.get(part.component)?.end?.value),
         reading,
         absent: isAbsentIdentitiesArtifact(part.artifact),
       });
@@ -138,7 +156,7 @@ async function restoreAndCheckInTemporaryServers(
     const start = { ...options.start, findHealthProblem: set.proof.protocol?.restore.findHealthProblem };
     await startAndWatchNode(start, mapLoginsByComponent(parts, servers), runStep, options);
   } finally {
-    for (const server of servers.values()) await server.stop();
+    for (const server of [...servers.values(), ...physical.values()]) await server.stop();
   }
 }
 
@@ -168,6 +186,30 @@ interface Part {
   readonly component: string;
   readonly role: string;
   readonly artifact: Artifact;
+}
+
+/** Restores a database's server, unless `servers` has it, and reads the database's position. */
+async function restoreFromPgBackRest(
+  {
+    component,
+    role,
+    artifact,
+    spec: { major },
+    reference,
+  }: Part & { spec: ServerSpec; reference: PgBackRestReference },
+  restoreProtocol: RestoreProtocol,
+  servers: Map<string, RestoredServer>,
+  options: DrillOptions,
+) {
+  // Shows that the key opens this backup.
+  await Array.fromAsync(openArtifactForRestore(options, artifact));
+  const { environment, signal, dir } = options;
+  const id = formatPgBackRestId(reference);
+  const serverOptions = { environment, ...(signal && { signal }), ...(dir && { dir }), ...(major && { major }) };
+  const server = servers.get(id) ?? (await startServerFromPgBackRest(reference, serverOptions));
+  servers.set(id, server);
+  const facts = await server.queryFacts(reference, restoreProtocol.positions.queries);
+  return { value: parseReadingOrThrow(component, role, facts, restoreProtocol), text: `from ${id}` };
 }
 
 /** Restores a dump, or opens another artifact, and returns its reading. */

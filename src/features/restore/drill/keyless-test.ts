@@ -4,6 +4,7 @@ import { explainUntestable } from '../../../config/restore-tests.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { findFirstWorstOrLastStep } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
+import { findPgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { CUSTOM_DUMP } from '../../../io/postgres/dumps/dump.ts';
 import { removeAbandonedTestFolders, withTestFolder } from '../../../local/test-folder.ts';
@@ -117,5 +118,11 @@ async function estimateBytes(ctx: Context, node: string, seq: number): Promise<n
   const dumps = receipts
     .flatMap((each) => each?.value.artifacts ?? [])
     .filter(({ content }) => content === CUSTOM_DUMP);
-  return GROWTH * dumps.reduce((sum, { plain }) => sum + plain.size, 0);
+  const servers = manifest?.value.components.flatMap(
+    ({ component }) => findPgBackRestReference(manifest.value, component) ?? [],
+  );
+  const serverBytes = [...new Map(servers?.map(({ label, bytes }) => [label, bytes])).values()];
+  return (
+    GROWTH * dumps.reduce((sum, { plain }) => sum + plain.size, 0) + serverBytes.reduce((sum, each) => sum + each, 0)
+  );
 }

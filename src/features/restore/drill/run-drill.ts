@@ -105,6 +105,7 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
       lookupProtocol: getProtocol,
       startServer: (spec) => startDrillServer(ctx, node, spec, request.dir),
       jobs: request.jobs,
+      dir: request.dir,
       ...(request.onProgress && { onProgress: request.onProgress }),
       ...(start && { start }),
       ...(decrypt && { decrypt }),

@@ -2,6 +2,7 @@ import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { ForeignVault } from '../../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { describeOutgrownDump, OUTGROWN_REMEDY } from '../../../core/sets/outgrown-dumps.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { RetentionCounts } from '../../../core/snapshots/budget.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
@@ -18,13 +19,9 @@ import { listBackupWarnings } from '../../backup/warnings.ts';
 import { findPgBackRestConfig } from '../../restore/plan/wal/servers.ts';
 import { describeRunLongerThanInterval } from '../../restore/plan/wal/slow-runs.ts';
 import type { Context } from '../../shared/context.ts';
-import {
-  getDatabaseVolumes,
-  getMaxRestorableAgeHours,
-  listRdsSnapshots,
-  openVolumeJanitor,
-} from '../../shared/node-snapshots.ts';
+import { getDatabaseVolumes, getMaxRestorableAgeHours, listRdsSnapshots } from '../../shared/node-snapshots.ts';
 import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
+import { getDatabaseRepositories, openPhysicalBackupJanitor } from '../../shared/pgbackrest.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 
 /** What retention would do with one set. */
@@ -62,10 +59,15 @@ export async function planNodeBackup(
   const keep = getNodeRetention(ctx.config, node);
   const retention = await previewRetention(ctx, vault, node.name, keep);
   const everySeconds = getIntervalSeconds(node);
-  const isDumped = prepared.databases.size > 0 && (await findNewestSetSeq(vault, node.name)) > 0;
-  const durationWarning = isDumped
-    ? describeRunLongerThanInterval(await readNodeBackupStatus(vault, node.name, ctx.clock.now()), everySeconds)
-    : undefined;
+  const physical = new Set([...getDatabaseRepositories(node).keys(), ...getDatabaseVolumes(node).keys()]);
+  const dumped = [...prepared.databases.keys()].filter((component) => !physical.has(component));
+  const isDumped = dumped.length > 0 && (await findNewestSetSeq(vault, node.name)) > 0;
+  const status = isDumped ? await readNodeBackupStatus(vault, node.name, ctx.clock.now()) : undefined;
+  const durationWarning = status && describeRunLongerThanInterval(status, everySeconds);
+  const outgrown = dumped.flatMap(
+    (component) =>
+      describeOutgrownDump(component, Number(status?.last?.value.facts[`${component}.bytes`]), everySeconds) ?? [],
+  );
   return {
     prepared,
     keep,
@@ -82,6 +84,7 @@ export async function planNodeBackup(
       ...(await listBackupWarnings(ctx, prepared, vault)),
       ...('refused' in retention ? [retention.refused] : []),
       ...(durationWarning === undefined ? [] : [durationWarning]),
+      ...outgrown.map((text) => `${text}. ${OUTGROWN_REMEDY}`),
     ],
   };
 }
@@ -99,7 +102,7 @@ export async function previewRetention(
   const publicKeys = await readConfigPublicKeys(ctx);
   try {
     const snapshots = await listRdsSnapshots(ctx.config, node);
-    const volumes = await (await openVolumeJanitor(ctx, ctx.config, node))?.list(node);
+    const volumes = await (await openPhysicalBackupJanitor(ctx, ctx.config, node))?.list(node);
     return await planRetention({
       vault,
       network,
@@ -137,6 +140,8 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
   for (const [component, volume] of getDatabaseVolumes(node)) {
     calls.set(component, `${describeSnapshotCall(volume)}, while its writers are stopped`);
   }
+  for (const [component, { stanza }] of getDatabaseRepositories(node))
+    calls.set(component, `pgBackRest backup of stanza ${stanza}, once for all databases there`);
   const sources = listRdsSources(node);
   for (const source of sources) {
     const isShared = sources.some(({ component, id }) => id === source.id && component !== source.component);

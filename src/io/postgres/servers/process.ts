@@ -25,6 +25,10 @@ export async function startServerOrReturnLogTail(
   folder: string,
   owner: Owner,
   settings: Readonly<Record<string, string>>,
+  {
+    timeoutMs = READY_TIMEOUT_MS,
+    signal,
+  }: { readonly timeoutMs?: number; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<ServerProcess | string> {
   const [port = 0] = await reserveFreePorts(1);
   const flags = Object.entries({ ...settings, port: String(port), unix_socket_directories: folder });
@@ -40,10 +44,10 @@ export async function startServerOrReturnLogTail(
   // The server must not keep this process running.
   supervisor.unref();
   const stop = createStopAndCleanupFunction(supervisor, folder, log);
-  if (await waitUntilReady(supervisor, folder)) return { port, stop };
+  if (await waitUntilReady(supervisor, folder, timeoutMs, signal)) return { port, stop };
   const logTail = await readOutputTail(log, 1000);
   await stop();
-  return logTail === '' ? `no answer within ${READY_TIMEOUT_MS / 1000} s` : logTail;
+  return logTail === '' ? `no answer within ${timeoutMs / 1000} s` : logTail;
 }
 
 function createStopAndCleanupFunction(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
@@ -58,8 +62,13 @@ function createStopAndCleanupFunction(supervisor: ChildProcess, folder: string, 
 }
 
 /** The eighth line of PostgreSQL's pid file has its state. */
-async function waitUntilReady(supervisor: ChildProcess, folder: string): Promise<boolean> {
-  for (let waited = 0; waited < READY_TIMEOUT_MS && supervisor.exitCode === null; waited += 10) {
+async function waitUntilReady(
+  supervisor: ChildProcess,
+  folder: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  for (let waited = 0; waited < timeoutMs && signal?.aborted !== true && supervisor.exitCode === null; waited += 10) {
     const pidFile = await readFile(join(folder, 'data', 'postmaster.pid'), 'utf8').catch(() => '');
     if (pidFile.split('\n')[7]?.startsWith('ready')) return true;
     await sleep(10);

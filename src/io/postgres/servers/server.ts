@@ -92,7 +92,7 @@ export async function startThrowawayPostgres(options: ThrowawayOptions = {}): Pr
   };
 }
 
-async function requireServerToolFolder({
+export async function requireServerToolFolder({
   tools,
   major,
   environment = process.env,
@@ -123,7 +123,7 @@ async function initAndStartServerOnFreePort(
 }
 
 /** If this process is root, finds another user to run PostgreSQL, which refuses to run as root. */
-async function findUnprivilegedUserIfRoot(): Promise<Owner> {
+export async function findUnprivilegedUserIfRoot(): Promise<Owner> {
   if (process.getuid?.() !== 0) return {};
   const users = (await readFile('/etc/passwd', 'utf8')).split('\n').map((line) => line.split(':'));
   const user = users.find(([name]) => name === 'postgres') ?? users.find(([name]) => name === 'nobody');

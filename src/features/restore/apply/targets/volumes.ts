@@ -17,9 +17,8 @@ export const volumesTarget: RestoreTarget<SetJob> = {
   preview: previewVolumes,
   apply: verifyVolumesAndRestoreDumps,
   undo: {
-    whyNot: 'the plan brings volumes back, which only a person can undo',
-    remedy:
-      'Stop the node, and give its server the old volume again: the plan has kept it, and docs/volumes.md says how.',
+    whyNot: 'the plan restores whole servers, which only a person can undo',
+    remedy: 'Stop the node, and give its server the old volume or data folder again: the plan has kept it.',
   },
 };
 

@@ -9,8 +9,8 @@ import {
   planRestore,
   type RestorePlan,
 } from '../../../../core/restore/plan.ts';
+import { getPhysicalBackupId } from '../../../../core/sets/pgbackrest.ts';
 import type { Encoding } from '../../../../core/sets/receipts.ts';
-import { getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
 import { SNAPSHOT_CONTENT } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
@@ -31,6 +31,7 @@ import { buildStopAndStartSteps } from '../deployment-steps.ts';
 import { prepareNodeWithCapturedNameFallback } from '../prepare-stopped.ts';
 import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
 import { addVolumeReplacementSteps } from '../volumes/steps.ts';
+import { addPgBackRestSteps } from '../wal/backup-steps.ts';
 import { findChangesSinceBackup } from './changes.ts';
 import { findCrossRegionSnapshotCopies, type RegionCopies } from './other-region.ts';
 
@@ -113,7 +114,11 @@ export async function buildSetPlan(
   if (configured === undefined || found === undefined) {
     return {
       plan: addVolumeReplacementSteps(
-        planRestore({ ...input, ...pickComponentSelection(request) }),
+        addPgBackRestSteps(
+          planRestore({ ...input, ...pickComponentSelection(request) }),
+          set.manifest.value,
+          undefined,
+        ),
         set.manifest.value,
         undefined,
         formatVolumeClaimExtractCommand,
@@ -123,7 +128,11 @@ export async function buildSetPlan(
   }
   const loadDestinationOptions = () => resolveDestinationOptions(configured, found.node);
   const plan = addVolumeReplacementSteps(
-    await buildPlanOrContinueEarlierRestore(input, request, loadDestinationOptions),
+    addPgBackRestSteps(
+      await buildPlanOrContinueEarlierRestore(input, request, loadDestinationOptions),
+      set.manifest.value,
+      found.node.node,
+    ),
     set.manifest.value,
     found.node.node,
     formatVolumeClaimExtractCommand,
@@ -235,7 +244,7 @@ async function resolveTargets(
     if (artifact.content === SNAPSHOT_CONTENT) {
       targets[component] = { snapshot: copies?.get(component) ?? (await readSnapshotReference(vault, artifact)) };
     } else if (source !== undefined) {
-      const volume = getVolumeSnapshotId(manifest.value, component);
+      const volume = getPhysicalBackupId(manifest.value, component);
       targets[component] = { server: formatServerAddress(source), database: parseConnection(source).database, volume };
     } else if (running !== undefined) {
       targets[component] = { node: running.source.at };

@@ -76,7 +76,7 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
     ...formatSection('If it does not run well', [
       ...(hasTargetOfKind(planned, 'rds') ? ['Stop the node again, and switch it back to the old endpoints.'] : []),
       ...(hasTargetOfKind(planned, 'volume')
-        ? ['Stop the node again, and make a claim for the old PersistentVolume. The steps above have kept it.']
+        ? ['Stop the node again, and give its server the old volume or data folder. The steps above have kept it.']
         : []),
       ...(undo === undefined
         ? []

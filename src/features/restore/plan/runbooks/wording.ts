@@ -26,7 +26,7 @@ export function describeTarget(target: Target, currentDatabaseNames: CurrentName
     case 'node':
       return `into the node that runs at ${target.at}; what it has already stays`;
     case 'volume':
-      return `database ${target.database} on ${target.server}, with its volume from the snapshot ${target.snapshot}`;
+      return `database ${target.database} on ${target.server}, with all its files from ${target.snapshot}`;
     case 'rds':
       if (target.log !== undefined) {
         return `as it was at ${target.log.to}, as ${target.beside}; ${target.log.source} does not change`;

@@ -1,0 +1,61 @@
+import { Readable } from 'node:stream';
+import { toCanonicalBytes } from '../../../core/canonical.ts';
+import { toInstant } from '../../../core/names.ts';
+import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
+import { formatPgBackRestId, PGBACKREST_BACKUP, PGBACKREST_FACT } from '../../../core/sets/pgbackrest.ts';
+import {
+  formatSourceWithoutCredentials,
+  type PostgresSource,
+  parseConnection,
+} from '../../../io/postgres/connection.ts';
+import { extractVersion } from '../../../io/postgres/tool-folder.ts';
+import { assertStanzaFitsServer, takeBackup } from '../../../io/postgres/wal/repository.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
+import type { LocalCapture } from './captures.ts';
+import { type CapturePorts, storeCaptureArtifact } from './database-capture.ts';
+import { createPhysicalCapture } from './physical.ts';
+
+/** By component: the captures of the databases that pgBackRest backs up. Those of one server share a backup. */
+export function createPgBackRestCaptures(prepared: PreparedNode, ports: CapturePorts): Map<string, LocalCapture> {
+  const repositories = getDatabaseRepositories(prepared.node);
+  const { clock, env: environment } = ports;
+  const describe = (component: string) => {
+    const repository = repositories.get(component);
+    const source: PostgresSource | undefined = prepared.databases.get(component);
+    if (repository === undefined || source === undefined) throw new TypeError(`${component} has no stanza`);
+    return { repository, source };
+  };
+  const getServer = (component: string) => repositories.get(component)?.server;
+  const take = createPhysicalCapture(prepared, ports, getServer, async (server, first, { signal, progress }) => {
+    const { repository } = describe(first.component);
+    const { stanza, repo, data, fullEvery } = repository;
+    progress({ bytes: 0, message: `pgBackRest backs up ${stanza}` });
+    const fullSince = new Date(clock.now().getTime() - fullEvery * 1000);
+    const { label, info } = await takeBackup(repository, first, fullSince, { environment, signal });
+    return {
+      id: `${formatPgBackRestId({ stanza, repo, label })} of ${server}`,
+      store: async (order, { at, reading, serverVersion, notes }) => {
+        const { database, user } = parseConnection(describe(order.component).source);
+        const reference = { stanza, repo, label, data, database, user, bytes: info.size };
+        const file = toCanonicalBytes({ format: 'ledgerhold/pgbackrest-backup/1', ...reference, reading });
+        const form = { name: '.json', content: PGBACKREST_BACKUP, signal };
+        return {
+          startedAt: at,
+          artifacts: [await storeCaptureArtifact(ports, order, Readable.from([file]), form)],
+          reading,
+          endedAt: toInstant(clock.now()),
+          versions: { server: extractVersion(serverVersion) },
+          notes: { ...notes, [PGBACKREST_FACT]: JSON.stringify(reference), ...buildEncryptionNote(ports.encryption) },
+        };
+      },
+    };
+  });
+  return new Map(
+    [...repositories.keys()].map((component): [string, LocalCapture] => {
+      const { repository, source } = describe(component);
+      const check = (signal: AbortSignal) => assertStanzaFitsServer(repository, source, { environment, signal });
+      return [component, { source: { kind: 'pgbackrest', at: formatSourceWithoutCredentials(source) }, check, take }];
+    }),
+  );
+}

@@ -1,0 +1,203 @@
+import * as z from 'zod';
+import { formatPgBackRestId, formatRepository } from '../../../core/sets/pgbackrest.ts';
+import { defineCaptureFailure } from '../../../core/sets/receipts.ts';
+import type { ManagedVolumeSnapshot, VolumeAttempt, VolumeJanitor } from '../../../core/sets/volumes.ts';
+import { runProgram } from '../../process/program.ts';
+import { type PostgresSource, parseConnection } from '../connection.ts';
+import { openSession, queryRequiredValue } from '../sessions/session.ts';
+import { readArchiver } from './archiver.ts';
+import type { Stanza } from './backrest.ts';
+
+/** A stanza in the one repository that takes our backups. */
+export interface Repository extends Stanza {
+  readonly repo: number;
+}
+
+export interface RepositoryOptions {
+  readonly environment: NodeJS.ProcessEnv;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export const PgBackRestFailed = defineCaptureFailure(
+  'PgBackRestFailed',
+  'external',
+  (stanza: string, why: string, remedy?: string) => [
+    `pgBackRest cannot use stanza ${stanza}: ${why}`,
+    remedy ?? `Run \`pgbackrest --stanza=${stanza} check\` as the same user, behind \`via\` if there is one.`,
+  ],
+);
+
+/** For backups, restores and expiry, whose time grows with the database. */
+export const LONG_TIMEOUT_SECONDS = 2 * 86_400;
+
+/** Resolves to the output. Rejects with `PgBackRestFailed`. */
+export async function runPgBackRest(
+  { stanza, via, repo }: Repository,
+  args: readonly string[],
+  { environment, signal }: RepositoryOptions,
+  timeoutSeconds = 120,
+): Promise<string> {
+  const argv = [...via, 'pgbackrest', `--stanza=${stanza}`, `--repo=${repo}`, ...args];
+  const { status, stdout, stderr } = await runProgram({ argv, environment }, { signal, timeoutSeconds });
+  if (status === 0) return stdout.toString();
+  const why = /ERROR: .*/.exec(`${stderr}\n${stdout}`)?.[0] ?? (stderr || `it exited with ${status}`);
+  throw new PgBackRestFailed(stanza, why, status === 127 ? 'Install pgbackrest here, or behind `via`.' : undefined);
+}
+
+const Backup = z.object({
+  label: z.string(),
+  type: z.string(),
+  error: z.boolean().nullish(),
+  /** All backups that a restore of this one reads. */
+  reference: z.array(z.string()).nullish(),
+  annotation: z.record(z.string(), z.string()).nullish(),
+  info: z.object({ size: z.number(), repository: z.object({ delta: z.number() }) }),
+  timestamp: z.object({ stop: z.number() }),
+});
+export type Backup = z.infer<typeof Backup>;
+
+const Info = z.object({
+  status: z.object({ code: z.number(), message: z.string() }),
+  db: z.array(z.object({ id: z.number(), 'system-id': z.number() })),
+  backup: z.array(Backup),
+});
+
+/** The status of a repository that pgBackRest cannot read, which says nothing about its backups. */
+const UNREADABLE = 99;
+
+async function queryJson<T>(repository: Repository, args: string[], schema: z.ZodType<T>, options: RepositoryOptions) {
+  const output = await runPgBackRest(repository, ['--log-level-console=off', '--output=json', ...args], options);
+  try {
+    return schema.parse(JSON.parse(output));
+  } catch {
+    throw new PgBackRestFailed(repository.stanza, `the answer of \`pgbackrest ${args.join(' ')}\` cannot be read`);
+  }
+}
+
+async function readInfo(repository: Repository, options: RepositoryOptions) {
+  const [info] = await queryJson(repository, ['info'], z.tuple([Info]), options);
+  if (info.status.code === UNREADABLE) throw new PgBackRestFailed(repository.stanza, info.status.message);
+  return info;
+}
+
+/** Oldest first. `info` reads only an index, so the folders are listed too. */
+async function listBackups(repository: Repository, options: RepositoryOptions) {
+  const { backup: backups } = await readInfo(repository, options);
+  if (backups.length === 0) return [];
+  const list = ['repo-ls', `backup/${repository.stanza}`];
+  const folders = await queryJson(repository, list, z.record(z.string(), z.unknown()), options);
+  const exists = (label: string) => label in folders && backups.some((each) => each.label === label);
+  return backups.map((each) => ({
+    ...each,
+    isWhole: each.error !== true && [each.label, ...(each.reference ?? [])].every(exists),
+  }));
+}
+
+/** Rejects with `PgBackRestFailed` unless the stanza is that of this server, and the server archives its log. */
+export async function assertStanzaFitsServer(
+  repository: Repository,
+  source: PostgresSource,
+  options: RepositoryOptions,
+): Promise<void> {
+  const { stanza } = repository;
+  const { db, status } = await readInfo(repository, options);
+  await assertNotRoot(repository, options);
+  const current = db.toSorted((a, b) => a.id - b.id).at(-1);
+  if (current === undefined)
+    throw new PgBackRestFailed(stanza, status.message, 'Correct `stanza`, or run `pgbackrest stanza-create` for it.');
+  const session = await openSession(parseConnection(source), options);
+  try {
+    const id = await queryRequiredValue(session, 'SELECT system_identifier FROM pg_control_system()');
+    if (Number(BigInt.asUintN(64, BigInt(id))) !== current['system-id']) {
+      const why = `it belongs to another server than database ${parseConnection(source).database}`;
+      throw new PgBackRestFailed(
+        stanza,
+        why,
+        'Correct `stanza`. After a major upgrade, run `pgbackrest stanza-upgrade`.',
+      );
+    }
+    const { isOn, isFailing } = await readArchiver(session);
+    if (!isOn) throw new PgBackRestFailed(stanza, 'archive_mode is off', 'Turn it on, and restart PostgreSQL.');
+    if (isFailing) throw new PgBackRestFailed(stanza, 'the server’s archive_command fails');
+  } finally {
+    await session.close();
+  }
+}
+
+/** A backup rewrites `archive.info`. If root owns that, the server cannot archive its log, and its disk fills up. */
+async function assertNotRoot({ stanza, via }: Repository, { environment, signal }: RepositoryOptions): Promise<void> {
+  const { stdout } = await runProgram({ argv: [...via, 'id', '-u'], environment }, { signal });
+  if (stdout.toString().trim() !== '0') return;
+  const remedy = 'Run it as PostgreSQL’s user, such as with `runuser -u postgres --` at the end of `via`.';
+  throw new PgBackRestFailed(stanza, 'it would run as root, whose files the server cannot read', remedy);
+}
+
+/** The annotation by which retention finds an attempt's backup. Backups without it are never deleted. */
+const ANNOTATION = 'ledgerhold';
+
+/** Takes an incremental backup, or a full one if none is newer than `fullSince` or the newest backup is not whole. */
+export async function takeBackup(
+  repository: Repository,
+  { network, node, slot, fence }: VolumeAttempt,
+  fullSince: Date,
+  options: RepositoryOptions,
+): Promise<Backup> {
+  const earlier = await listBackups(repository, options);
+  const lastFull = earlier.findLast(({ type }) => type === 'full')?.timestamp.stop ?? 0;
+  const type = earlier.at(-1)?.isWhole === true && lastFull * 1000 > fullSince.getTime() ? 'incr' : 'full';
+  const attempt = [network, node, slot, fence].join('/');
+  // With its own copy of the log, a backup does not depend on the archive. Our retention decides what expires.
+  const args = ['--archive-check', '--archive-copy', '--no-expire-auto', '--start-fast', `--type=${type}`];
+  await runPgBackRest(
+    repository,
+    [...args, `--annotation=${ANNOTATION}=${attempt}`, 'backup'],
+    options,
+    LONG_TIMEOUT_SECONDS,
+  );
+  const made = (await readInfo(repository, options)).backup.findLast(
+    (each) => each.annotation?.[ANNOTATION] === attempt,
+  );
+  if (made === undefined) throw new PgBackRestFailed(repository.stanza, 'it does not list the new backup');
+  if (made.error === true) {
+    const remedy = `\`pgbackrest --stanza=${repository.stanza} --set=${made.label} info\` names the files.`;
+    throw new PgBackRestFailed(repository.stanza, 'the server has pages with wrong checksums', remedy);
+  }
+  return made;
+}
+
+/** Lists and expires the backups that a network's runs have taken in one repository. */
+export function createRepositoryJanitor(
+  network: string,
+  repository: Repository,
+  options: RepositoryOptions,
+): VolumeJanitor {
+  const getId = ({ label }: Backup) => formatPgBackRestId({ ...repository, label });
+  const released = new Set<string>();
+  // pgBackRest expires a backup with all that depend on it, and refuses to expire the last full one.
+  const findRemovable = (backups: readonly Backup[]) =>
+    backups.find((each) => {
+      const going = backups.filter((other) => other === each || other.reference?.includes(each.label));
+      const hasOtherFull = backups.some((other) => other.type === 'full' && other !== each);
+      return hasOtherFull && going.every((other) => released.has(getId(other)));
+    });
+  return {
+    list: async (node) => ({
+      places: new Set([formatRepository(repository)]),
+      snapshots: (await listBackups(repository, options)).flatMap((each): ManagedVolumeSnapshot[] => {
+        const [ofNetwork, ofNode, slot = '', fence] = each.annotation?.[ANNOTATION]?.split('/') ?? [];
+        if (ofNetwork !== network || ofNode !== node) return [];
+        return [{ kind: 'volume', id: getId(each), isReady: each.isWhole, slot, fence: Number(fence) }];
+      }),
+    }),
+    remove: async ({ id }) => {
+      released.add(id);
+      for (;;) {
+        const { backup: backups } = await readInfo(repository, options);
+        const next = findRemovable(backups);
+        if (next === undefined) return backups.some((each) => getId(each) === id) ? 'busy' : undefined;
+        await runPgBackRest(repository, [`--set=${next.label}`, 'expire'], options, LONG_TIMEOUT_SECONDS);
+        released.delete(getId(next));
+      }
+    },
+  };
+}

@@ -1,0 +1,10 @@
+import { expect, test } from '@jest/globals';
+import { describeOutgrownDump } from '../../../src/core/sets/outgrown-dumps.ts';
+
+test('a large database is told what its dumps cost', () => {
+  expect(describeOutgrownDump('participant', 500e9, 4 * 3600)).toMatch(/outgrown dumps: at 500.* GB.* 135.* GB/);
+});
+
+test.each([49e9, Number.NaN])('a database of %d bytes is left alone', (bytes) => {
+  expect(describeOutgrownDump('participant', bytes, 4 * 3600)).toBeUndefined();
+});

@@ -1,0 +1,67 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { createRepositoryJanitor } from '../../../../src/io/postgres/wal/repository.ts';
+
+let folder = '';
+beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), 'ledgerhold-repository-'))));
+afterEach(() => rm(folder, { recursive: true }));
+
+/** Has one line for each backup. Like pgBackRest, it expires a backup with those that depend on it. */
+const SCRIPT = `cd "$1"; shift
+case "$*" in
+  *info) printf '[{"status":{"code":0,"message":"ok"},"db":[],"backup":[%s]}]' "$(paste -sd, backups)" ;;
+  *repo-ls*) echo '{"F1":{},"I1":{},"I2":{},"F2":{}}' ;;
+  *expire) label=\${4#--set=}; grep -v "\\"$label\\"" backups > rest; mv rest backups ;;
+esac`;
+
+async function createRepository(references: Record<string, string[]>, foreign = '') {
+  const lines = Object.entries(references).map(([label, reference]) => ({
+    label,
+    reference,
+    type: reference.length === 0 ? 'full' : 'incr',
+    annotation: label === foreign ? undefined : { ledgerhold: 'acme/bank/manual/1' },
+    info: { size: 1, repository: { delta: 1 } },
+    timestamp: { stop: 1 },
+  }));
+  await writeFile(join(folder, 'backups'), lines.map((each) => `${JSON.stringify(each)}\n`).join(''));
+  const repository = { stanza: 'db', repo: 1, via: ['sh', '-c', SCRIPT, 'sh', folder] };
+  const janitor = createRepositoryJanitor('acme', repository, { environment: process.env });
+  const { snapshots } = await janitor.list('bank');
+  return {
+    snapshots,
+    remove: async (label: string) => Promise.all(snapshots.filter(({ id }) => id.endsWith(label)).map(janitor.remove)),
+    listLabels: async () => (await readFile(join(folder, 'backups'), 'utf8')).match(/(?<="label":")\w+/g),
+  };
+}
+
+const CHAINS = { F1: [], I1: ['F1'], I2: ['F1', 'I1'], F2: [] };
+
+test('a backup stays until all that depend on it have expired', async () => {
+  const { remove, listLabels } = await createRepository(CHAINS);
+  expect([await remove('F1'), await remove('I1')]).toEqual([['busy'], ['busy']]);
+  expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
+  expect(await remove('I2')).toEqual([undefined]);
+  expect(await listLabels()).toEqual(['F2']);
+});
+
+test('somebody else’s backup stays, with all that it needs', async () => {
+  const { remove, listLabels } = await createRepository(CHAINS, 'I2');
+  for (const label of ['F1', 'I1', 'I2']) await remove(label);
+  expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
+});
+
+test('an incremental backup whose full backup has expired is not ready', async () => {
+  const { snapshots } = await createRepository({ I1: ['F1'], F2: [] });
+  expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, true]);
+});
+
+test('a missing pgbackrest is named', async () => {
+  const janitor = createRepositoryJanitor(
+    'acme',
+    { stanza: 'db', repo: 1, via: [] },
+    { environment: { PATH: folder } },
+  );
+  await expect(janitor.list('bank')).rejects.toMatchObject({ remedy: expect.stringMatching(/Install pgbackrest/) });
+});
