@@ -68,6 +68,11 @@ nodes:
     expect(stdout).not.toContain('Wait for it');
   });
 
+  test('`serve` raises an alarm for a node that it finds stopped', async () => {
+    await note(null);
+    expect((await cli('serve', '--once')).stderr).toMatch(/RUN_FAILED.*LeftStopped: replica DOES NOT RUN/);
+  });
+
   test('a node that does not start again is reported at the end', async () => {
     await note(null);
     const { stderr } = await cli('backup');
