@@ -143,23 +143,26 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     }
   });
 
-  test.each(MAJORS)('has the same rows, owners and rights after one job and four on PostgreSQL %i', async (version) => {
-    const server = servers.get(version);
-    if (server === undefined) throw new Error(`no server ${version}`);
-    const { url, tools } = server.own;
-    await answers(url('postgres'), 'CREATE DATABASE large TEMPLATE origin');
-    await answers(url('large'), LARGE_TABLE);
-    if (version >= 18) await answers(url('large'), UNCHECKED_NOT_NULL);
-    const dump = await dumped({ url: url('large'), tools }, version);
-    const described = [];
-    for (const jobs of [1, 4]) {
-      expect(await restored({ url: url('postgres') }, `jobs_${jobs}`, dump, jobs)).toEqual([]);
-      described.push(await dumpAsSortedSql(tools, url(`jobs_${jobs}`)));
-    }
-    expect(described[1]).toEqual(described[0]);
-    const digest = `SELECT md5(string_agg(l::text, '' ORDER BY id)) FROM ledger.large l`;
-    expect(await answers(url('jobs_4'), digest)).toEqual(await answers(url('large'), digest));
-  });
+  test.each(MAJORS)(
+    'one job and four jobs restore the same rows, owners and grants on PostgreSQL %i',
+    async (version) => {
+      const server = servers.get(version);
+      if (server === undefined) throw new Error(`no server ${version}`);
+      const { url, tools } = server.own;
+      await answers(url('postgres'), 'CREATE DATABASE large TEMPLATE origin');
+      await answers(url('large'), LARGE_TABLE);
+      if (version >= 18) await answers(url('large'), UNCHECKED_NOT_NULL);
+      const dump = await dumped({ url: url('large'), tools }, version);
+      const described = [];
+      for (const jobs of [1, 4]) {
+        expect(await restored({ url: url('postgres') }, `jobs_${jobs}`, dump, jobs)).toEqual([]);
+        described.push(await dumpAsSortedSql(tools, url(`jobs_${jobs}`)));
+      }
+      expect(described[1]).toEqual(described[0]);
+      const digest = `SELECT md5(string_agg(l::text, '' ORDER BY id)) FROM ledger.large l`;
+      expect(await answers(url('jobs_4'), digest)).toEqual(await answers(url('large'), digest));
+    },
+  );
 
   test('keeps the access method of a partitioned table', async () => {
     const { own, admin } = servers.get(NEWEST) as FeatureServer & { own: ThrowawayPostgres };

@@ -99,7 +99,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
   });
 });
 
-test('a missing folder is reported, and is not created', async () => {
+test('a member’s missing folder is reported, and is not created', async () => {
   const found = await createFolderDestination('/nowhere/at-all', 'acme', 'bank-a').check();
   expect(found).toMatchObject([{ name: 'NO_SUCH_FOLDER' }]);
 });

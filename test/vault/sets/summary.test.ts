@@ -79,7 +79,7 @@ test('the newest runs are found without a full listing, including a named and a 
   expect(await large.count(() => listNewestLeaseKeys(large, node, NOW, 8))).toBe(2);
 });
 
-test('a vault with a summary verifies, and has only keys of the layout', async () => {
+test('a vault with a retention summary still verifies, and has only documented file names', async () => {
   expect(await requireSummary(small)).toMatchObject({ seq: 40, open: [38, 39, 40], breaks: [9, 10] });
   const { status, findings } = await verifyVault({ vault: small, ...trusted, depth: 'bytes' });
   expect({ status, findings }).toEqual({ status: 'proven', findings: [] });

@@ -64,7 +64,7 @@ describe.each([
     ]);
   });
 
-  test('finds any change to a reference', async () => {
+  test('detects any change to a stored snapshot reference', async () => {
     const whole = vault.objects.get(REFERENCE) ?? Buffer.of();
     for (const at of [0, Math.floor(whole.length / 2), whole.length - 1]) {
       vault.objects.set(

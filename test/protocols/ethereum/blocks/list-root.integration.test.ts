@@ -61,9 +61,12 @@ describe('the keys of a list', () => {
       ),
     );
 
-  test.each([0, 1, 127, 128, 255, 256, 65_535, 65_536, 16_777_215, 16_777_216])('are the RLP of %i', (index) => {
-    expect(key(index)).toEqual(Buffer.from(RLP.encode(index)));
-  });
+  test.each([0, 1, 127, 128, 255, 256, 65_535, 65_536, 16_777_215, 16_777_216])(
+    'the trie key of item %i is its index in RLP',
+    (index) => {
+      expect(key(index)).toEqual(Buffer.from(RLP.encode(index)));
+    },
+  );
 
   test('ascend with their position, and none is left out', () => {
     for (const count of [1, 2, 127, 128, 129, 300]) {
