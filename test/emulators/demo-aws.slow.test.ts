@@ -135,7 +135,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       );
     });
 
-    test('has a green vault, which the console opens', async () => {
+    test('leaves a healthy vault, which the console can open', async () => {
       expect(await runOnVault('status', '--check')).toMatchObject({ status: 0 });
       const child = start(['--console']);
       child.stdout.once('data', () => child.kill('SIGINT'));

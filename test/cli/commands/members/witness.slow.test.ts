@@ -95,7 +95,7 @@ describe('a witness on one machine', () => {
     expect([fork.exit, JSON.stringify(fork.json())]).toEqual([1, expect.stringContaining('HISTORY_FORKED')]);
   });
 
-  test('a witness that starts taking chain files gets only those, and then has a full copy', async () => {
+  test('a manifests-only member that opts in to chain files gets just those, and then has a full copy', async () => {
     expect((await cli('members', 'set', 'bank-a')).json()).toMatchObject({ error: { name: 'UsageError' } });
     expect((await cli('members', 'set', 'bank-a', '--chain-files')).json()).toMatchObject({
       ok: true,

@@ -145,7 +145,7 @@ describe('a node that may run without its replica', () => {
     expect(existsSync(folder)).toBe(false);
   });
 
-  test('stops once it was restored elsewhere, though it has a spool', async () => {
+  test('stops once it was restored on another machine, even though it could buffer changes locally', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await replica.start();

@@ -107,7 +107,7 @@ describe('the hash of a BFT header', () => {
     expect(hashBy(encoded)).toBe(plain([...kept, Uint8Array.of(), []]));
   });
 
-  test('a genesis block’s hash is first tried on its raw bytes', () => {
+  test('a genesis header is hashed as it is before validator signatures are stripped', () => {
     expect(rules(header({ extra: RLP.encode([...kept, zeros(4), []]) }))).toEqual(['keccak', 'ibft2', 'qbft']);
   });
 

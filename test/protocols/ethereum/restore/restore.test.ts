@@ -114,7 +114,7 @@ describe('the genesis to import with', () => {
     });
   });
 
-  test('keeps the transitions that are there, and all in the order of their blocks', () => {
+  test('keeps the genesis file’s existing rule transitions, sorted by block number', () => {
     const early = { block: 3, contractsizelimit: 64 };
     const late = { block: 20, blockperiodseconds: 2 };
     const { genesis } = convertLegacyIstanbulGenesisForImport({
