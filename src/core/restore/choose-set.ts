@@ -20,7 +20,7 @@ export interface Candidate {
   readonly uncopied?: readonly string[];
   /** Describes each of its RDS snapshots that no longer exists. */
   readonly goneSnapshots?: readonly string[];
-  /** Likewise for volume snapshots. They count as conflicts, because a new cluster may still import them. */
+  /** Likewise for volume snapshots. The user can accept them as `unproven`, because a new cluster may import them. */
   readonly goneVolumes?: readonly string[];
   /** Describes the damage, if the set is damaged. The other fields are then ignored. */
   readonly damage?: string;
@@ -106,7 +106,7 @@ function chooseNewestSetWithoutObjections<C extends Candidate>(
   let nearest: Acceptance | undefined;
   for (const candidate of newestFirst) {
     const against = listObjections(candidate, options);
-    const conflicts = rejectConflicts ? [...(candidate.conflicts ?? []), ...(candidate.goneVolumes ?? [])] : [];
+    const conflicts = rejectConflicts ? (candidate.conflicts ?? []) : [];
     if (against.length + conflicts.length === 0) {
       return { ok: true, chosen: candidate, accepted: listWaivedAgeHazards(candidate, options), passedOver };
     }
@@ -165,6 +165,7 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
   }
   if (set.verdict === 'violated') addObjection('violated', 'its order is violated: a node restored from it forks');
   const doubts = [...(set.verdict === 'unknown' ? ['its order is not verified'] : []), ...(set.doubts ?? [])];
+  doubts.push(...(set.goneVolumes ?? []));
   if (doubts.length > 0) addObjection('unproven', doubts.join('; '));
   if (to !== undefined && !(Date.parse(set.sealedAt) <= to.getTime())) {
     addObjection('too-new', `it finished at ${set.sealedAt}, after ${to.toISOString()}`);

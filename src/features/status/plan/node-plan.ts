@@ -138,7 +138,7 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
   const moment = stopsWriters ? ', from a snapshot while its writers are stopped' : '';
   for (const [component, source] of databases) calls.set(component, `${dumper.describe(source)}${moment}`);
   for (const [component, volume] of getDatabaseVolumes(node)) {
-    calls.set(component, `${describeSnapshotCall(volume)}, while its writers are stopped`);
+    calls.set(component, `${describeSnapshotCall(volume)}${stopsWriters ? ', while its writers are stopped' : ''}`);
   }
   for (const [component, { stanza }] of getDatabaseRepositories(node))
     calls.set(component, `pgBackRest backup of stanza ${stanza}, once for all databases there`);

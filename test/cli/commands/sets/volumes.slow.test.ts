@@ -140,6 +140,8 @@ nodes:
     expect(await run('restore', 'plan', '--out', 'running.json')).toMatchObject({ exit: 0 });
     expect(await run('restore', 'apply', 'running.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
     await rm(inCluster(`snapshots/${snapshot}`));
+    const { exit, json } = await run('restore', 'plan', '--out', 'gone.json');
+    expect([exit === 0, JSON.stringify(json)]).toEqual([false, expect.stringContaining('is gone')]);
   });
 
   test('its snapshot is deleted if another volume is not ready in time, or the run names the leftover', async () => {
