@@ -98,10 +98,19 @@ function findPgBackRestProblems(
   return Object.entries(node.components).flatMap(([component, each]) => {
     const key = getStanzaKey(each);
     if (key === undefined) return [];
-    const message = taken.includes(key)
-      ? 'another node is backed up with this stanza, and a restore would roll both back. Give each its own server'
-      : (stops || each.postgres?.volume !== undefined || node.fargate !== undefined) &&
-        'pgBackRest backs up a running server from this machine. Remove `quiesce`, `volume` and `fargate`, or `backup`';
+    // Labels are times, so the backups of two servers differ only by their stanza's name.
+    const isAmbiguous = Object.values(node.components).some(
+      (other) =>
+        other.postgres?.pgbackrest?.stanza === each.postgres?.pgbackrest?.stanza &&
+        (getStanzaKey(other) ?? key) !== key,
+    );
+    const message =
+      (taken.includes(key) &&
+        'another node is backed up with this stanza, and a restore would roll both back. Give each its own server') ||
+      (isAmbiguous &&
+        'another component has this stanza behind another `via`. Give each server its own stanza name, or one server one `via`') ||
+      ((stops || each.postgres?.volume !== undefined || node.fargate !== undefined) &&
+        'pgBackRest backs up a running server from this machine. Remove `quiesce`, `volume` and `fargate`, or `backup`');
     return message
       ? [createProblem([...path, 'components', component, 'postgres', 'pgbackrest'], message, sourceMap)]
       : [];

@@ -9,7 +9,7 @@ import type { BaseContext } from './context.ts';
 import { openVolumeJanitor } from './node-snapshots.ts';
 
 export interface ConfiguredRepository extends Repository {
-  /** The same for all databases of one server. Machines behind different `via` may use one stanza name. */
+  /** The same for all databases of one server. Within a node, the config allows each stanza name only one `via`. */
   readonly server: string;
   readonly data: string;
   readonly fullEvery: number;

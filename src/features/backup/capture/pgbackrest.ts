@@ -9,7 +9,12 @@ import {
   parseConnection,
 } from '../../../io/postgres/connection.ts';
 import { extractVersion } from '../../../io/postgres/tool-folder.ts';
-import { assertStanzaFitsServer, takeBackup } from '../../../io/postgres/wal/repository.ts';
+import {
+  assertBackupWithinLog,
+  assertStanzaFitsServer,
+  queryLogPosition,
+  takeBackup,
+} from '../../../io/postgres/wal/repository.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
 import type { LocalCapture } from './captures.ts';
@@ -32,9 +37,16 @@ export function createPgBackRestCaptures(prepared: PreparedNode, ports: CaptureP
     const { stanza, repo, data, fullEvery } = repository;
     progress({ bytes: 0, message: `pgBackRest backs up ${stanza}` });
     const fullSince = new Date(clock.now().getTime() - fullEvery * 1000);
-    const { label, info } = await takeBackup(repository, first, fullSince, { environment, signal });
+    const options = { environment, signal };
+    const logPositions = new Map<PostgresSource, string>();
+    for (const [component, source] of prepared.databases)
+      if (getServer(component) === server) logPositions.set(source, await queryLogPosition(source, options));
+    const backup = await takeBackup(repository, first, fullSince, options);
+    for (const [source, before] of logPositions)
+      assertBackupWithinLog(stanza, backup, before, await queryLogPosition(source, options));
+    const { label, info } = backup;
     return {
-      id: `${formatPgBackRestId({ stanza, repo, label })} of ${server}`,
+      id: formatPgBackRestId({ stanza, repo, label }),
       store: async (order, { at, reading, serverVersion, notes }) => {
         const { database, user } = parseConnection(describe(order.component).source);
         const reference = { stanza, repo, label, data, database, user, bytes: info.size };

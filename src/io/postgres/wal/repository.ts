@@ -7,6 +7,7 @@ import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession, queryRequiredValue } from '../sessions/session.ts';
 import { readArchiver } from './archiver.ts';
 import type { Stanza } from './backrest.ts';
+import { parseLsn } from './timelines.ts';
 
 /** A stanza in the one repository that takes our backups. */
 export interface Repository extends Stanza {
@@ -53,6 +54,7 @@ const Backup = z.object({
   annotation: z.record(z.string(), z.string()).nullish(),
   info: z.object({ size: z.number(), repository: z.object({ delta: z.number() }) }),
   timestamp: z.object({ stop: z.number() }),
+  lsn: z.object({ start: z.string().nullable(), stop: z.string().nullable() }).optional(),
 });
 export type Backup = z.infer<typeof Backup>;
 
@@ -77,6 +79,11 @@ async function queryJson<T>(repository: Repository, args: string[], schema: z.Zo
 async function readInfo(repository: Repository, options: RepositoryOptions) {
   const [info] = await queryJson(repository, ['info'], z.tuple([Info]), options);
   if (info.status.code === UNREADABLE) throw new PgBackRestFailed(repository.stanza, info.status.message);
+  // Also the answer for a share that is not mounted, so it must not count as a loss of all backups.
+  if (info.db.length === 0) {
+    const remedy = 'Correct `stanza`, mount its repository, or run `pgbackrest stanza-create` for it.';
+    throw new PgBackRestFailed(repository.stanza, info.status.message, remedy);
+  }
   return info;
 }
 
@@ -89,7 +96,7 @@ async function listBackups(repository: Repository, options: RepositoryOptions) {
   const exists = (label: string) => label in folders && backups.some((each) => each.label === label);
   return backups.map((each) => ({
     ...each,
-    isWhole: each.error !== true && [each.label, ...(each.reference ?? [])].every(exists),
+    isPresent: [each.label, ...(each.reference ?? [])].every(exists),
   }));
 }
 
@@ -100,15 +107,13 @@ export async function assertStanzaFitsServer(
   options: RepositoryOptions,
 ): Promise<void> {
   const { stanza } = repository;
-  const { db, status } = await readInfo(repository, options);
+  const { db } = await readInfo(repository, options);
   await assertNotRoot(repository, options);
   const current = db.toSorted((a, b) => a.id - b.id).at(-1);
-  if (current === undefined)
-    throw new PgBackRestFailed(stanza, status.message, 'Correct `stanza`, or run `pgbackrest stanza-create` for it.');
   const session = await openSession(parseConnection(source), options);
   try {
     const id = await queryRequiredValue(session, 'SELECT system_identifier FROM pg_control_system()');
-    if (Number(BigInt.asUintN(64, BigInt(id))) !== current['system-id']) {
+    if (Number(BigInt.asUintN(64, BigInt(id))) !== current?.['system-id']) {
       const why = `it belongs to another server than database ${parseConnection(source).database}`;
       throw new PgBackRestFailed(
         stanza,
@@ -135,7 +140,7 @@ async function assertNotRoot({ stanza, via }: Repository, { environment, signal 
 /** The annotation by which retention finds an attempt's backup. Backups without it are never deleted. */
 const ANNOTATION = 'ledgerhold';
 
-/** Takes an incremental backup, or a full one if none is newer than `fullSince` or the newest backup is not whole. */
+/** Takes an incremental backup, or a full one if none is newer than `fullSince` or the newest backup has vanished. */
 export async function takeBackup(
   repository: Repository,
   { network, node, slot, fence }: VolumeAttempt,
@@ -144,7 +149,7 @@ export async function takeBackup(
 ): Promise<Backup> {
   const earlier = await listBackups(repository, options);
   const lastFull = earlier.findLast(({ type }) => type === 'full')?.timestamp.stop ?? 0;
-  const type = earlier.at(-1)?.isWhole === true && lastFull * 1000 > fullSince.getTime() ? 'incr' : 'full';
+  const type = earlier.at(-1)?.isPresent === true && lastFull * 1000 > fullSince.getTime() ? 'incr' : 'full';
   const attempt = [network, node, slot, fence].join('/');
   // With its own copy of the log, a backup does not depend on the archive. Our retention decides what expires.
   const args = ['--archive-check', '--archive-copy', '--no-expire-auto', '--start-fast', `--type=${type}`];
@@ -163,6 +168,35 @@ export async function takeBackup(
     throw new PgBackRestFailed(repository.stanza, 'the server has pages with wrong checksums', remedy);
   }
   return made;
+}
+
+/** How far the server of a database has written its log. */
+export async function queryLogPosition(source: PostgresSource, options: RepositoryOptions): Promise<string> {
+  const session = await openSession(parseConnection(source), options);
+  try {
+    return await queryRequiredValue(session, 'SELECT pg_current_wal_lsn()');
+  } finally {
+    await session.close();
+  }
+}
+
+/**
+ * Throws `PgBackRestFailed` unless the backup ended within the log that a server wrote meanwhile. Only this tells the
+ * server from a clone or an old primary, which have the same system id.
+ */
+export function assertBackupWithinLog(
+  stanza: string,
+  { lsn }: Pick<Backup, 'lsn'>,
+  before: string,
+  after: string,
+): void {
+  const stop = parseLsn(lsn?.stop ?? '0/0');
+  if (parseLsn(before) < stop && stop <= parseLsn(after)) return;
+  throw new PgBackRestFailed(
+    stanza,
+    `it has backed up a copy of the server: the backup ends at ${lsn?.stop}, but the log went from ${before} to ${after}`,
+    'Make `via`, and pg1-path and pg1-port in pgbackrest.conf, lead to the server in `url`.',
+  );
 }
 
 /** Lists and expires the backups that a network's runs have taken in one repository. */
@@ -186,7 +220,15 @@ export function createRepositoryJanitor(
       snapshots: (await listBackups(repository, options)).flatMap((each): ManagedVolumeSnapshot[] => {
         const [ofNetwork, ofNode, slot = '', fence] = each.annotation?.[ANNOTATION]?.split('/') ?? [];
         if (ofNetwork !== network || ofNode !== node) return [];
-        return [{ kind: 'volume', id: getId(each), isReady: each.isWhole, slot, fence: Number(fence) }];
+        return [
+          {
+            kind: 'volume',
+            id: getId(each),
+            isReady: each.isPresent && each.error !== true,
+            slot,
+            fence: Number(fence),
+          },
+        ];
       }),
     }),
     remove: async ({ id }) => {

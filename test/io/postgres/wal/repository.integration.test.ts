@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createRepositoryJanitor } from '../../../../src/io/postgres/wal/repository.ts';
+import { assertBackupWithinLog, createRepositoryJanitor } from '../../../../src/io/postgres/wal/repository.ts';
 
 let folder = '';
 beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), 'ledgerhold-repository-'))));
@@ -11,7 +11,7 @@ afterEach(() => rm(folder, { recursive: true }));
 /** Has one line for each backup. Like pgBackRest, it expires a backup with those that depend on it. */
 const SCRIPT = `cd "$1"; shift
 case "$*" in
-  *info) printf '[{"status":{"code":0,"message":"ok"},"db":[],"backup":[%s]}]' "$(paste -sd, backups)" ;;
+  *info) printf '[{"status":{"code":0,"message":"ok"},"db":[{"id":1,"system-id":1}],"backup":[%s]}]' "$(paste -sd, backups)" ;;
   *repo-ls*) echo '{"F1":{},"I1":{},"I2":{},"F2":{}}' ;;
   *expire) label=\${4#--set=}; grep -v "\\"$label\\"" backups > rest; mv rest backups ;;
 esac`;
@@ -64,4 +64,18 @@ test('a missing pgbackrest is named', async () => {
     { environment: { PATH: folder } },
   );
   await expect(janitor.list('bank')).rejects.toMatchObject({ remedy: expect.stringMatching(/Install pgbackrest/) });
+});
+
+test('a repository that is not mounted has not lost its backups', async () => {
+  const info = '[{"backup":[],"db":[],"status":{"code":1,"message":"missing stanza path"}}]';
+  const repository = { stanza: 'db', repo: 1, via: ['sh', '-c', `echo '${info}'`] };
+  const janitor = createRepositoryJanitor('acme', repository, { environment: process.env });
+  await expect(janitor.list('bank')).rejects.toThrow(/missing stanza path/);
+});
+
+test('a backup must end within the log that the server wrote meanwhile', () => {
+  const check = (stop: string) => () => assertBackupWithinLog('db', { lsn: { start: null, stop } }, '0/1F00000', '1/0');
+  expect(check('0/2000100')).not.toThrow();
+  expect(check('0/1000100')).toThrow(/a copy of the server/);
+  expect(check('1/2000100')).toThrow(/a copy of the server/);
 });
