@@ -61,10 +61,11 @@ test.each([501, 400])(
 );
 
 test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
-  'a server without %s is refused',
+  'a server without %s takes small backups, and fails a retest',
   async (name) => {
     otherwise((request, s3) => (request.operation === name ? { status: 501 } : s3(request)));
-    await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining('16 MiB') });
+    expect(await tried()).toBe(true);
+    await expect(tried(true)).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining('16 MiB') });
   },
 );
 
