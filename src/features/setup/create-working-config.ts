@@ -83,6 +83,10 @@ export async function createWorkingConfig(
   for (const [name, text] of files)
     await writeIfAbsent(path(name), text, name.includes(SECRETS_FOLDER) ? 0o600 : 0o666);
   const written = await writeConfigAndKeys(ctx, { ...request, protocol: discovery.protocol }, template);
+  if (vaultFolder === undefined) {
+    const message = `The service lacks this shell’s variables. Put the bucket’s into ${SECRETS_FOLDER}/env, as NAME=value.`;
+    ctx.report({ type: 'warning', message });
+  }
   return {
     ...toNewConfigJson(written),
     found: [...discovery.found],
