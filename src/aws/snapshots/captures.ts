@@ -251,7 +251,7 @@ async function verifyPredecessorSnapshots(
     const fields = ['network', 'node', 'slot', 'fence', 'component'] as const;
     const made = { ...predecessor, component: parseComponentFromReferenceKey(artifact.key) };
     const foreign = fields.some((field) => about[field] !== made[field]);
-    if (foreign) throw createPredecessorNotEndedError(predecessor, `${artifact.key} is about another capture`);
+    if (foreign) throw createPredecessorNotEndedError(predecessor, `${artifact.key} is about another backup`);
     const found = await fetchSnapshotFacts(rds, kind, id);
     if (found === undefined || found.arn !== arn)
       throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is gone`);
