@@ -60,7 +60,8 @@ describeWithEmulator('ministack', 'a network that has lost its first account and
   const findPrinted = (output: string, pattern: RegExp): string => {
     const commands = output.match(/(?:ledgerhold|npx) [^`\n]*/g) ?? [];
     return (
-      commands.find((each) => pattern.test(each)) ?? `echo ${JSON.stringify(`no ${pattern} in ${commands}`)}; false`
+      commands.find((each) => pattern.test(each)) ??
+      `echo ${JSON.stringify(`no ${pattern} in ${commands.join()}`)}; false`
     );
   };
   const readConfig = (folder: string) => readFile(join(ministack.home, folder, 'ledgerhold.yaml'), 'utf8');

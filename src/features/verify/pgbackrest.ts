@@ -19,7 +19,7 @@ export function createPgBackRestVerifier(ctx: VaultContext): (set: Manifest) => 
   const verify = async (set: Manifest, component: string, id: string): Promise<Finding[]> => {
     const results = await list(`${set.network}/${set.node}`);
     const failure: unknown = results.find((each) => each.status === 'rejected')?.reason;
-    if (failure !== undefined && !(failure instanceof LedgerholdError)) throw failure;
+    if (failure instanceof Error && !(failure instanceof LedgerholdError)) throw failure;
     const listings = results.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
     const found = listings.flatMap(({ snapshots }) => snapshots).find((each) => each.id === id);
     if (found?.isReady === true) return [];
@@ -27,7 +27,7 @@ export function createPgBackRestVerifier(ctx: VaultContext): (set: Manifest) => 
       const text = `${id}, the backup of ${component}, or one that it depends on, has expired or vanished`;
       return [createViolation('SNAPSHOT_MISSING', id, text)];
     }
-    const text = `cannot check whether ${id} still exists: ${failure?.message ?? 'no config names its repository'}`;
+    const text = `cannot check whether ${id} still exists: ${failure instanceof Error ? failure.message : 'no config names its repository'}`;
     return [{ level: 'unknown', code: 'SNAPSHOT_UNSEEN', about: id, text }];
   };
   return async (set) => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
-import { describeSchemaError } from '../../../core/schema-error.ts';
 import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
+import { describeSchemaError } from '../../../core/schema-error.ts';
 import { writeFileAtomically } from '../../../io/system/replace-file.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 

@@ -72,7 +72,11 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   const withSession = async <T>(url: string, work: (session: Session) => Promise<T>): Promise<T> => {
     ctx.signal.throwIfAborted();
     const session = await openSession(parse(url), { environment: ctx.childEnv });
-    return work(session).finally(session.close);
+    try {
+      return await work(session);
+    } finally {
+      await session.close();
+    }
   };
   const list = (url: string) =>
     withSession(url, async (session) => {

@@ -41,7 +41,7 @@ export async function runPgBackRest(
   const argv = [...via, 'pgbackrest', `--stanza=${stanza}`, `--repo=${repo}`, ...args];
   const { status, stdout, stderr } = await runProgram({ argv, environment }, { signal, timeoutSeconds });
   if (status === 0) return stdout.toString();
-  const why = /ERROR: .*/.exec(`${stderr}\n${stdout}`)?.[0] ?? (stderr || `it exited with ${status}`);
+  const why = /ERROR: .*/.exec(`${stderr}\n${stdout.toString()}`)?.[0] ?? (stderr || `it exited with ${status}`);
   throw new PgBackRestFailed(stanza, why, status === 127 ? 'Install pgbackrest here, or behind `via`.' : undefined);
 }
 
