@@ -104,7 +104,8 @@ notify:
     for (const vault of ['./loop-1', './loop-2']) {
       const live = (await setsIn(vault)).filter(({ state }) => state === 'kept').length;
       // What was sealed last may not have been followed by its retention and copy, and the newest read one stays too.
-      expect([2, 3, 4]).toContain(live);
+      // A copy that lags may be stopped between the two backups that are kept.
+      expect(vault === './loop-1' ? [2, 3, 4] : [1, 2, 3, 4]).toContain(live);
       const proof = ['verify', '--all', '--vault', vault, '--public-key', 'public-key.pem'];
       expect((await fixture.run(proof)).json).toMatchObject({ ok: true });
     }
