@@ -4,7 +4,7 @@ import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { formatBackup, type StoredCopy } from '../../src/core/snapshots/copy-retention.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { mapConcurrent } from '../../src/vault/concurrency.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { readVaultFormat } from '../../src/vault/format.ts';
 import { readManifest } from '../../src/vault/manifests.ts';

@@ -8,15 +8,16 @@ import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { type SealHistoryPorts, sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
+import { sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
 import { assertAndRenewLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/leases.ts';
 import { findSlotManifest } from '../../src/vault/manifest-log.ts';
+import type { SigningPorts } from '../../src/vault/trust.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import { type TriggerDeliveryPorts, tryStartDeliveryExecution } from '../trigger-delivery.ts';
 import type { sealChain } from './contract.ts';
 
-export interface SealChainPorts extends ChainPorts, SealHistoryPorts, TriggerDeliveryPorts {}
+export interface SealChainPorts extends ChainPorts, SigningPorts, TriggerDeliveryPorts {}
 
 export async function run(
   { run, fence }: InputOf<typeof sealChain>,

@@ -1,4 +1,5 @@
 import type { Clock } from '../../src/core/ports.ts';
+import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { KeyPorts } from '../../src/vault/checks/keys.ts';
 import type { ReplicationPorts } from './watch-replication.ts';
@@ -19,9 +20,4 @@ export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
   /** Percentage of the RDS snapshot quota in use. */
   readonly snapshotQuotaUsed: () => Promise<number>;
-}
-
-export interface SnapshotInventory {
-  readonly available: ReadonlySet<string>;
-  readonly keys: ReadonlySet<string>;
 }

@@ -5,8 +5,10 @@ import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Assessment } from '../../src/core/findings.ts';
 import type { LogFields } from '../../src/core/ports.ts';
 import { type Journal } from '../../src/core/ports.ts';
+import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoize } from '../../src/io/async/memoize.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
 import { createInspector } from '../../src/vault/checks/inspect.ts';
@@ -14,12 +16,11 @@ import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
-import { mapConcurrent } from '../../src/vault/concurrency.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
 import type { watchdog } from './contract.ts';
 import { emitBackupAge, emitDrillOutcome, emitFindingCounts, emitRunTimes } from './node-gauges.ts';
-import type { SnapshotInventory, WatchdogPorts } from './ports.ts';
+import type { WatchdogPorts } from './ports.ts';
 import { emitRdsReplicationFaultCount } from './watch-replication.ts';
 
 /** Nodes checked at once. 100 nodes of about 20 S3 reads each then take seconds, far below S3's 5,500 reads/s. */

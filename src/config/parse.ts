@@ -1,6 +1,7 @@
 import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
 import { formatCount } from '../core/format-count.ts';
+import { isObject } from '../core/json.ts';
 import { describeSizeLimitIssue } from './bounds.ts';
 import { findNodeNameAndTopologyProblems } from './order.ts';
 import { MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
@@ -47,8 +48,7 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
   const sourceMap = parseWithSourceMap(file, text);
   if (sourceMap.syntax.length > 0) throw new ConfigInvalid(file, sourceMap.syntax.slice(0, MAX_PROBLEMS));
   const { root } = sourceMap;
-  const withDefaults =
-    typeof root === 'object' && root !== null && !Array.isArray(root) ? { ...defaults, ...root } : root;
+  const withDefaults = isObject(root) ? { ...defaults, ...root } : root;
   const parsed = Config.safeParse(withDefaults, { error: getDefaultMessage });
   if (!parsed.success) {
     const onAws = typeof withDefaults === 'object' && withDefaults !== null && 'aws' in withDefaults;

@@ -96,3 +96,7 @@ function findSyntaxError(text: string): { readonly offset: number; readonly reas
   skip(WHITESPACE);
   return { offset, reason: offset < text.length ? `${expected} is expected` : 'it ends too early' };
 }
+
+/** Whether a value is a JSON object: neither null nor an array. */
+export const isObject = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -23,8 +23,8 @@ export interface ReceiptPair {
   readonly end: HashedReceipt<EndReceipt> | undefined;
 }
 
-/** The attempt that each receipt must name. */
-interface RunIdentity {
+/** Identifies one attempt at a backup. Each receipt must name it. */
+export interface RunIdentity {
   readonly network: string;
   readonly node: string;
   readonly slot: string;

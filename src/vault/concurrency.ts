@@ -1,7 +1,5 @@
 import { DEFAULT_CONCURRENCY } from '../io/async/map-concurrent.ts';
 
-export { mapConcurrent } from '../io/async/map-concurrent.ts';
-
 /** Like `mapConcurrent`, but lazily, for callers that may stop early. Batch sizes double from `firstBatchSize`. */
 export async function* mapLazilyInGrowingBatches<T, R>(
   items: readonly T[],

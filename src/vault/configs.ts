@@ -6,7 +6,7 @@ import { createViolation, type Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { putSigned, readDocument } from './documents.ts';
-import { CONFIGS_PREFIX, getConfigKey, getSignatureKey, parseConfigNumber } from './layout.ts';
+import { CONFIGS_PREFIX, getConfigKey, parseConfigNumber } from './layout.ts';
 import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
@@ -80,14 +80,12 @@ async function readTrustedConfig(
 ): Promise<StoredConfig | undefined> {
   const found = await readOrAddFinding(findings, key, () => readDocument(vault, key, StoredConfig));
   if (found === undefined) return undefined;
-  const { value, bytes } = found;
+  const { value } = found;
   if (key !== getConfigKey(value.n, found.sha256)) {
     findings.push(createViolation('LINK_FOREIGN', key, `${key} does not match its name: changed, moved or replayed`));
     return undefined;
   }
-  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
-    getSignatureKey(key, digest),
-  );
+  const checked = await checkTrustedSignature(vault, trust, found, value.signer);
   if (checked === 'good') return value;
   if (checked !== 'untrusted' || trust.size > 0)
     findings.push(

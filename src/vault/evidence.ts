@@ -7,13 +7,19 @@ import { type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '../core
 import { MAX_SEQ, toInstant } from '../core/names.ts';
 import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
+import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { memoize } from '../io/async/memoize.ts';
-import { mapConcurrent } from './concurrency.ts';
 import { putSigned } from './documents.ts';
 import { readVaultFormat } from './format.ts';
 import { getEvidenceKey, getEvidencePrefix, getTombstoneKey, parseEvidenceNumber } from './layout.ts';
-import { isSignedByTrustedKey, readIfIntact } from './summaries.ts';
-import { listKeyFingerprints, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
+import { readIfIntact } from './summaries.ts';
+import {
+  isSignedByTrustedKey,
+  listKeyFingerprints,
+  loadPinnedAndEndorsedKeys,
+  storeSignerPublicKey,
+  type Trust,
+} from './trust.ts';
 
 export interface EvidenceReader {
   readonly vault: Vault;

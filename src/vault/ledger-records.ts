@@ -8,7 +8,7 @@ import type { LedgerRecords } from '../protocols/ledger-records.ts';
 import { openDecodedArtifactStream, storeArtifact } from './artifact.ts';
 import { putDocumentIfAbsent, putSigned, readDocument } from './documents.ts';
 import { initOrAssertVaultNetwork, readVaultFormat } from './format.ts';
-import { getLedgerRecordKey, getSignatureKey } from './layout.ts';
+import { getLedgerRecordKey } from './layout.ts';
 import { checkTrustedSignature, storeSignerPublicKey, type Trust } from './trust.ts';
 
 export const RecordUntrusted = defineError('RecordUntrusted', 'violation', (key: string, why: string) => [
@@ -102,11 +102,10 @@ async function readRecordRequiringTrustedSignature<S extends z.ZodType>(
 ): Promise<z.infer<S> | undefined> {
   const document = await readDocument(vault, key, schema);
   if (document === undefined) return undefined;
-  const { value, bytes } = document;
   const known = await trust();
   for (const signer of known.keys()) {
-    const checked = await checkTrustedSignature(vault, known, signer, bytes, (digest) => getSignatureKey(key, digest));
-    if (checked === 'good') return value;
+    const checked = await checkTrustedSignature(vault, known, document, signer);
+    if (checked === 'good') return document.value;
     if (checked === 'missing') throw new RecordUntrusted(key, 'has no signature');
   }
   throw new RecordUntrusted(key, 'was not signed by a key that this config trusts');

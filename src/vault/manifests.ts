@@ -9,6 +9,7 @@ import type { Vault } from '../core/vault.ts';
 import { mapLazilyInGrowingBatches } from './concurrency.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from './layout.ts';
+import { listFolderNames } from './listing.ts';
 import { findHeadSeq, SETS } from './manifest-log.ts';
 
 export type StoredManifest = Document<Manifest>;
@@ -34,24 +35,10 @@ export const NoSuchSet = defineError(
 );
 
 /** The names in a top folder of the vault, sorted: nodes under `sets` and `chain`, members under the others. */
-export async function listVaultSubfolderNames(
+export const listVaultSubfolderNames = (
   vault: Vault,
   topFolder: 'sets' | 'chain' | 'deliveries' | 'proofs' | 'members' = 'sets',
-): Promise<string[]> {
-  const nodes: string[] = [];
-  let after = `${topFolder}/`;
-  for (;;) {
-    let next: string | undefined;
-    for await (const { key } of vault.list(`${topFolder}/`, after)) {
-      next = key.split('/')[1];
-      break;
-    }
-    if (next === undefined) return nodes;
-    nodes.push(next);
-    // '0' is the byte after '/', so this skips all other keys of this node.
-    after = `${topFolder}/${next}0`;
-  }
-}
+): Promise<string[]> => listFolderNames(vault, topFolder);
 
 /** The chains that a member may choose: those in the config, and those that have a history in the vault. */
 export const listConfiguredAndStoredChains = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [

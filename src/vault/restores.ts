@@ -6,9 +6,9 @@ import { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readDocument } from './documents.ts';
-import { getRestoreKey, getRestoresPrefix, getSignatureKey } from './layout.ts';
+import { getRestoreKey, getRestoresPrefix } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
-import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
+import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
@@ -70,11 +70,9 @@ export async function readRestoredOrTrustedEntries(
 ): Promise<RestoreEntry[]> {
   const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
   const entries: RestoreEntry[] = [];
-  for await (const { key, value, bytes } of readRestoresNewestFirst(vault, node)) {
-    const isValid =
-      value.act === 'restored' ||
-      (await checkTrustedSignature(vault, trust, value.signer, bytes, (each) => getSignatureKey(key, each))) === 'good';
-    if (isValid) entries.unshift(value);
+  for await (const entry of readRestoresNewestFirst(vault, node)) {
+    if (entry.value.act === 'restored' || (await isSignedByTrustedKey(vault, trust, entry)))
+      entries.unshift(entry.value);
   }
   return entries;
 }
@@ -88,14 +86,13 @@ export async function listUsersWithValidApproval(
 ): Promise<string[]> {
   const digest = computePlanDigest(plan);
   const users = new Set<string>();
-  for await (const { key, value, bytes } of readRestoresNewestFirst(vault, plan.node)) {
-    const { act, at, user, until = at, signer } = value;
+  for await (const entry of readRestoresNewestFirst(vault, plan.node)) {
+    const { act, at, user, until = at } = entry.value;
     // Skip other entries before comparing times: a failover is recorded after the fact, so its time is out of order.
     if (act !== 'approved') continue;
     if (Date.parse(at) < Date.parse(plan.createdAt)) break;
-    if (value.plan !== digest || Date.parse(until) <= now.getTime()) continue;
-    const checked = await checkTrustedSignature(vault, trust, signer, bytes, (each) => getSignatureKey(key, each));
-    if (checked === 'good') users.add(user);
+    if (entry.value.plan !== digest || Date.parse(until) <= now.getTime()) continue;
+    if (await isSignedByTrustedKey(vault, trust, entry)) users.add(user);
   }
   return [...users];
 }

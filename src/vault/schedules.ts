@@ -8,8 +8,8 @@ import type { EvidenceReader, EvidenceWriter } from './evidence.ts';
 import { getScheduleKey, getSchedulesPrefix, parseKeyNumber } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
 import { readManifestsNewestFirst } from './sets/newest.ts';
-import { isSignedByTrustedKey, readIfIntact } from './summaries.ts';
-import { storeSignerPublicKey } from './trust.ts';
+import { readIfIntact } from './summaries.ts';
+import { isSignedByTrustedKey, storeSignerPublicKey } from './trust.ts';
 
 /** A schedule, and since when the vault has it. */
 export type DatedSchedule = Pick<ScheduleRecord, 'at' | 'schedule'>;

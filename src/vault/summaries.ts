@@ -2,8 +2,6 @@ import type * as z from 'zod';
 import type { Vault } from '../core/vault.ts';
 import { ObjectTooLarge } from '../core/vault.ts';
 import { type Document, readDocument } from './documents.ts';
-import { getSignatureKey } from './layout.ts';
-import { checkTrustedSignature, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 /** Reads a document. Undefined if it is missing or unreadable: a summary only saves time, so that is no error. */
@@ -16,12 +14,3 @@ export const readIfIntact = <S extends z.ZodType>(
     if (error instanceof ObjectTooLarge) return undefined;
     throw error;
   });
-
-export async function isSignedByTrustedKey(
-  vault: Vault,
-  trust: Trust,
-  { key, bytes, value }: Document<{ readonly signer: string }>,
-): Promise<boolean> {
-  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (each) => getSignatureKey(key, each));
-  return checked === 'good';
-}

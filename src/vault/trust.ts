@@ -1,12 +1,20 @@
 import type { Sha256 } from '../core/names.ts';
-import type { Signer } from '../core/ports.ts';
+import type { Clock, Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { computeKeyFingerprint, matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../io/signatures.ts';
-import { getEndorsementKey, getPublicKeyObjectKey, parseEndorsementKey } from './layout.ts';
+import type { Document } from './documents.ts';
+import { getEndorsementKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from './layout.ts';
 
 /** Trusted public keys (PEM) by fingerprint. */
 export type Trust = ReadonlyMap<string, string>;
+
+/** What it takes to write a signed document. */
+export interface SigningPorts {
+  readonly vault: Vault;
+  readonly clock: Clock;
+  readonly signer: Signer;
+}
 
 /** The remedy for an unknown signer. */
 export const UNKNOWN_SIGNER_REMEDY =
@@ -83,17 +91,22 @@ export async function listKeyFingerprints(vault: Vault): Promise<string[]> {
   return found;
 }
 
-/** Checks that the signer is trusted, and that the vault has its valid signature over these bytes. */
+/** Checks that the signer is trusted, and that the vault has its valid signature over the document's bytes. */
 export async function checkTrustedSignature(
   vault: Vault,
   trust: Trust,
+  { key, bytes }: { readonly key: string; readonly bytes: Uint8Array },
   signerFingerprint: string,
-  bytes: Uint8Array,
-  getSignatureKey: (digest: string) => string,
 ): Promise<'good' | 'wrong' | 'missing' | 'untrusted'> {
-  const signature = await vault.get(getSignatureKey(sha256(bytes)));
+  const signature = await vault.get(getSignatureKey(key, sha256(bytes)));
   if (signature === undefined) return 'missing';
-  const key = trust.get(signerFingerprint);
-  if (key === undefined) return 'untrusted';
-  return verifySignature(key, bytes, signature) ? 'good' : 'wrong';
+  const publicKey = trust.get(signerFingerprint);
+  if (publicKey === undefined) return 'untrusted';
+  return verifySignature(publicKey, bytes, signature) ? 'good' : 'wrong';
 }
+
+export const isSignedByTrustedKey = async (
+  vault: Vault,
+  trust: Trust,
+  document: Document<{ readonly signer: string }>,
+): Promise<boolean> => (await checkTrustedSignature(vault, trust, document, document.value.signer)) === 'good';

@@ -2,16 +2,9 @@ import type { KnownLog } from '../core/checkpoint.ts';
 import { createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../core/vault.ts';
-import { mapConcurrent } from './concurrency.ts';
+import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
-import {
-  getManifestKey,
-  getManifestsPrefix,
-  getSignatureKey,
-  getTombstoneKey,
-  getTombstonesPrefix,
-  parseKeyNumber,
-} from './layout.ts';
+import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
 import { listDocumentNumbersAndGapStarts } from './numbered.ts';
@@ -26,7 +19,7 @@ export interface LogEntry {
   readonly findings: readonly Finding[];
 }
 
-interface VerifiedLog {
+export interface VerifiedLog {
   readonly entries: readonly LogEntry[];
   /** Problems with the manifest log as a whole, rather than with one manifest. */
   readonly findings: readonly Finding[];
@@ -217,8 +210,8 @@ export async function verifyDocumentSignature(
   document: { readonly key: string; readonly bytes: Uint8Array },
   signer: string,
 ): Promise<Finding[]> {
-  const { key, bytes } = document;
-  const checked = await checkTrustedSignature(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest));
+  const { key } = document;
+  const checked = await checkTrustedSignature(vault, trust, document, signer);
   if (checked === 'good') return [];
   if (checked === 'missing')
     return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];

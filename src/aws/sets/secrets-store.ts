@@ -7,6 +7,7 @@ import {
   UpdateSecretVersionStageCommand,
 } from '@aws-sdk/client-secrets-manager';
 import { toCanonicalBytes } from '../../core/canonical.ts';
+import type { RunIdentity } from '../../core/proof.ts';
 import {
   IDENTITIES_SECRET_FORMAT,
   PLACEHOLDER,
@@ -28,14 +29,6 @@ const MAX_SECRET_BYTES = 65_536;
  */
 export const CANDIDATE = 'LEDGERHOLD_CANDIDATE';
 
-/** The backup attempt that stores a version. The version id is derived from it, so a retry adds no version. */
-export interface StoringRun {
-  readonly network: string;
-  readonly node: string;
-  readonly slot: string;
-  readonly fence: number;
-}
-
 type VaultFileRef = Pick<Artifact, 'key' | 'sha256'>;
 
 /**
@@ -45,7 +38,7 @@ type VaultFileRef = Pick<Artifact, 'key' | 'sha256'>;
 export async function storeCandidateSecretVersion(
   client: SecretsManagerClient,
   secretId: string,
-  run: StoringRun,
+  run: RunIdentity,
   body: Uint8Array,
   artifact: VaultFileRef,
 ): Promise<StoredSecret> {
@@ -131,7 +124,8 @@ const PLACEHOLDER_ID = hashToUuid('placeholder');
  * The version id is derived from the run rather than the content, because identities may change from A to B and back.
  * It includes the file's key, because a repeated start stores a new file, and the receipt pairs a file with its version.
  */
-const computeVersionId = ({ network, node, slot, fence }: StoringRun, { key }: VaultFileRef): string =>
+/** Derived from the attempt, so a retry adds no version. */
+const computeVersionId = ({ network, node, slot, fence }: RunIdentity, { key }: VaultFileRef): string =>
   hashToUuid(toCanonicalJson({ network, node, slot, fence, key }));
 
 /** 128 bits of SHA-256 as a UUID, since the service wants 32 to 64 characters. */

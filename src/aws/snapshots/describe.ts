@@ -8,6 +8,7 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
+import type { FoundSnapshot } from '../../core/snapshots/copies.ts';
 import type { SnapshotKind, SourceSettings } from '../../core/snapshots/snapshots.ts';
 import { callRds, callRdsIgnoringError } from './errors.ts';
 import { extractClusterSettings, extractInstanceSettings } from './settings.ts';
@@ -28,19 +29,10 @@ export interface RdsSourceFacts {
 }
 
 /** The properties of an RDS snapshot that a capture needs. */
-export interface SnapshotFacts {
-  readonly arn: string;
-  readonly status: string;
-  readonly source: string;
-  /** ARN of a copy's source snapshot. RDS reports it only for cross-account or cross-Region copies. */
-  readonly copyOf: string | undefined;
+export interface SnapshotFacts extends FoundSnapshot {
   readonly engine: string;
   readonly engineVersion: string;
-  readonly createdAt: Date | undefined;
   readonly allocatedGibibytes: number;
-  readonly kmsKey: string | undefined;
-  readonly percent: number;
-  readonly tags: Readonly<Record<string, string>>;
 }
 
 /** Returns undefined if no instance or cluster has that name. */

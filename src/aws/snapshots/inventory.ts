@@ -1,15 +1,8 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import { buildSnapshotId, getSnapshotPrefix } from '../../core/deployed-names.ts';
+import type { SnapshotInventory } from '../../core/snapshots/copies.ts';
 import { sha256 } from '../../io/digest.ts';
 import { listManualSnapshots, parseAttemptFromTags } from './janitor.ts';
-
-/** A summary of the network's manual RDS snapshots in one Region. */
-export interface SnapshotInventory {
-  /** The ids (from `buildSnapshotId`) of the snapshots that are complete. */
-  readonly available: ReadonlySet<string>;
-  /** The ARNs of the KMS keys that encrypt the snapshots. */
-  readonly keys: ReadonlySet<string>;
-}
 
 /** Rejects with `SnapshotsUnavailable`. */
 export async function readSnapshotInventory(client: RDSClient, network: string): Promise<SnapshotInventory> {

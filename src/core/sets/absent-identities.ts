@@ -40,8 +40,8 @@ export const AbsentIdentities = z.strictObject({
 });
 export type AbsentIdentities = z.infer<typeof AbsentIdentities>;
 
-/** Builds the end receipt's reading, which names the node whose identities are absent. */
-export const buildAbsentIdentitiesReading = ({ identity }: Pick<AbsentIdentities, 'identity'>): Reading => ({
+/** The reading of an `identities` component, captured or absent: it only names the node. */
+export const toIdentitiesReading = (identity: string): Reading => ({
   status: 'known',
   role: 'identities',
   identity,

@@ -91,13 +91,21 @@ export function buildSnapshotCopyOrder(
   };
 }
 
+/** A summary of the network's manual RDS snapshots in one Region. */
+export interface SnapshotInventory {
+  /** The ids (from `buildSnapshotId`) of the snapshots that are complete. */
+  readonly available: ReadonlySet<string>;
+  /** The ARNs of the KMS keys that encrypt the snapshots. */
+  readonly keys: ReadonlySet<string>;
+}
+
 /** A snapshot as RDS describes it. */
 export interface FoundSnapshot {
   readonly arn: string;
   readonly status: string;
   /** Name of the instance or cluster that it was taken from. */
   readonly source: string;
-  /** ARN of the original snapshot, if RDS says so. */
+  /** ARN of a copy's source snapshot. RDS reports it only for cross-account or cross-Region copies. */
   readonly copyOf: string | undefined;
   readonly createdAt: Date | undefined;
   readonly kmsKey: string | undefined;

@@ -8,17 +8,18 @@ import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { isHolderProcessCertainlyDead } from '../../local/holder.ts';
 import { HISTORY } from '../../vault/chain/history.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readDocument } from '../../vault/documents.ts';
 import { getDrillKey, getDrillsPrefix, getManifestKey, getTakeoversPrefix } from '../../vault/layout.ts';
 import { readLease } from '../../vault/leases.ts';
 import { findSlotManifest, SETS } from '../../vault/manifest-log.ts';
-import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../../vault/manifests.ts';
+import type { StoredManifest } from '../../vault/manifests.ts';
 import { findNewestNumber } from '../../vault/numbered.ts';
 import { findNewestRestoreOrUndo } from '../../vault/restores.ts';
 import { listKeptSeqs } from '../../vault/sets/kept.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { listNewestLeaseKeys } from '../../vault/sets/slots.ts';
 import { readNewestTakeover } from '../../vault/takeovers.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
@@ -53,7 +54,7 @@ const NEWEST_SLOTS = 8;
 
 export async function readNodeBackupStatus(vault: Vault, node: string, now: Date): Promise<NodeBackupStatus> {
   const damaged: Finding[] = [];
-  const last = await findNewestReadableManifest(vault, node, damaged);
+  const { value: last } = await readManifestsNewestFirst(vault, node, damaged).next();
   return {
     node,
     last,
@@ -65,14 +66,6 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
     restored: await findNewestRestoreOrUndo(vault, node),
     damaged,
   };
-}
-
-async function findNewestReadableManifest(vault: Vault, node: string, damaged: Finding[]) {
-  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
-    const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
-    if (manifest !== undefined) return manifest;
-  }
-  return undefined;
 }
 
 /** Reads the time from which each component of a set ages. */

@@ -9,7 +9,7 @@ import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
 import { listSourceChanges } from '../../vault/checks/sets.ts';
-import { readNewestManifest } from '../shared/newest-manifest.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** Source addresses by component, in the form that receipts record. */
@@ -56,7 +56,7 @@ export async function findSourceMismatchError(
 ): Promise<DeploymentOutdated | undefined> {
   const configured = listDeployedSourceAddresses(config, node);
   if (config.aws === undefined || configured.size === 0) return undefined;
-  const manifest = set ?? (await readNewestManifest(vault, node.name));
+  const manifest = set ?? (await findNewestManifest(vault, node.name));
   if (manifest === undefined) return undefined;
   const changes = await listSourceChanges(vault, manifest, configured);
   return changes.length === 0 ? undefined : new DeploymentOutdated(formatSetId(node.name, manifest.seq), changes);

@@ -11,6 +11,7 @@ import {
 import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Assessment, Recovery } from '../../core/findings.ts';
 import { createCache } from '../../io/async/cache.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
@@ -18,7 +19,6 @@ import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';

@@ -9,8 +9,8 @@ import {
 } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import type { SecondVaultState } from '../../vault/copies/inspect-copy.ts';
 import { inspectSecondVault } from '../../vault/copies/inspect-copy.ts';
 import { findRunsOnlyAtMember } from '../../vault/members/newer-copy.ts';

@@ -1,9 +1,9 @@
 import { toSkippedFinding } from '../../core/checks/results.ts';
 import type { NodeCheck } from '../../protocols/ledger.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { findErrorIfNodeHalted } from '../backup/halted-nodes.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
-import { readNewestManifest } from '../shared/newest-manifest.ts';
 import type { ListedCheck } from './check.ts';
 
 /** The ledger-specific checks of all protocols. */
@@ -25,7 +25,7 @@ function createLedgerCheck(ledger: string, { id, title, isProbe, run }: NodeChec
       const halt = await findErrorIfNodeHalted(ctx, node.name);
       if (halt !== undefined) return [toSkippedFinding(halt.message, halt.remedy)];
       const ports = createNodePorts(ctx, () => clock.now(), signal);
-      return run(node, { ...ports, newestSet: () => readNewestManifest(vault, node.name) });
+      return run(node, { ...ports, newestSet: () => findNewestManifest(vault, node.name) });
     },
   };
 }

@@ -1,9 +1,9 @@
 import { createCache } from '../../io/async/cache.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,

@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { createOperatorActions, createVerifyTask } from './actions.ts';

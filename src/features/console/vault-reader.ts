@@ -2,7 +2,6 @@ import type { AnyNode } from '../../config/nodes.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../../vault/documents.ts';
-import { getSignatureKey } from '../../vault/layout.ts';
 import { checkTrustedSignature, type Trust } from '../../vault/trust.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
 import type { NodeActivityJson, SignatureJson } from './contract.ts';
@@ -26,11 +25,9 @@ export const formatVaultCommand = ({ ctx }: VaultReader, ...argv: readonly strin
 
 export const checkSignature = async (
   { vault, trust }: VaultReader,
-  { key, bytes, value }: Document<{ readonly signer: string }>,
+  document: Document<{ readonly signer: string }>,
 ): Promise<SignatureJson> =>
-  trust.size === 0
-    ? null
-    : checkTrustedSignature(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+  trust.size === 0 ? null : checkTrustedSignature(vault, trust, document, document.value.signer);
 
 /** Up to `count` numbers from `first` down to 1. */
 export const countDown = (first: number, count: number): number[] =>

@@ -8,12 +8,12 @@ import { readDatabaseRows, readDumpRows } from '../../io/postgres/dumped-rows.ts
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../protocols/ledger-command.ts';
 import { createLedgerRecords, type Deletion } from '../../vault/ledger-records.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
-import { readNewestManifest } from '../shared/newest-manifest.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
 import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -41,7 +41,7 @@ export function createLedgerCommandPorts(
     options,
     person: formatActorWithHostname(ctx),
     formatCommand: (args) => ctx.formatCommand([args]),
-    findNewestSet: () => readNewestManifest(vault, node.name),
+    findNewestSet: () => findNewestManifest(vault, node.name),
     openComponent: async (component) => {
       const { set, bytes } = await openComponentArtifact(ctx, source, component);
       return { set: set.manifest.value, bytes };

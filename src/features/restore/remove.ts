@@ -15,21 +15,19 @@ export interface RemoveRequest {
   readonly databases: readonly string[];
 }
 
-export const RemoveJson = z.strictObject({
-  databases: z.array(
-    z.strictObject({
-      database: z.string(),
-      kind: z.enum(['unfinished', 'before', 'taken-back']),
-      set: z.string(),
-      plan: z.string().nullable(),
-      at: z.string().nullable(),
-      removable: z.boolean(),
-      when: z.string(),
-      server: z.string(),
-      bytes: z.number().nullable(),
-    }),
-  ),
+export const LeftoverDatabaseJson = z.strictObject({
+  database: z.string(),
+  kind: z.enum(['unfinished', 'before', 'taken-back']),
+  set: z.string(),
+  plan: z.string().nullable(),
+  at: z.string().nullable(),
+  removable: z.boolean(),
+  when: z.string(),
+  server: z.string(),
+  bytes: z.number().nullable(),
 });
+
+export const RemoveJson = z.strictObject({ databases: z.array(LeftoverDatabaseJson) });
 export type RemoveResult = Json<typeof RemoveJson>;
 
 /** Drops databases that restores have left. Refuses any other database, and one that is in use. */

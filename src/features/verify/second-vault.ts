@@ -1,7 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';

@@ -1,11 +1,11 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readDumpFileSummariesAndFacts } from '../../io/postgres/dumps/dump-file.ts';
 import type { DumpSummaryAndFacts } from '../../io/postgres/dumps/reading.ts';
 import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { toErrorCode } from '../shared/error-code.ts';
 import {

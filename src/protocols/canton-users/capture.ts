@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { isObject } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -85,9 +86,6 @@ function stripVersionAndEmptyFields<Resource extends object>(resource: Resource)
   });
   return Object.fromEntries(fields) as Resource;
 }
-
-const isObject = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const isEmptyOrFalse = (value: unknown): boolean =>
   [undefined, null, '', false].includes(value as string) || (isObject(value) && Object.keys(value).length === 0);

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
+import { toIdentitiesReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -125,13 +126,6 @@ export async function captureSvIdentities(
     body.fill(0);
   }
 }
-
-const toIdentitiesReading = (identity: string): Reading => ({
-  status: 'known',
-  role: 'identities',
-  identity,
-  counters: [],
-});
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function parseSvIdentitiesReading(body: Uint8Array): Reading {

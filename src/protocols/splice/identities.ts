@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
-import { AbsentIdentities, buildAbsentIdentitiesReading } from '../../core/sets/absent-identities.ts';
+import { AbsentIdentities, toIdentitiesReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -117,7 +117,7 @@ export async function captureIdentities(
       startedAt,
       endedAt: toInstant(calls.now()),
       artifacts: [artifact],
-      reading: toIdentitiesReading(facts),
+      reading: toIdentitiesReading(facts.id),
       versions: facts.version === undefined ? {} : { splice: facts.version },
       notes: buildReceiptNotes(facts),
     };
@@ -126,14 +126,10 @@ export async function captureIdentities(
   }
 }
 
-const toIdentitiesReading = ({ id }: IdentitiesFacts): Reading => {
-  return { status: 'known', role: 'identities', identity: id, counters: [] };
-};
-
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function parseIdentitiesReading(body: Uint8Array): Reading {
   try {
-    return toIdentitiesReading(parseIdentitiesFacts(body, sha256, throwUnreadable));
+    return toIdentitiesReading(parseIdentitiesFacts(body, sha256, throwUnreadable).id);
   } catch (error) {
     if (error instanceof Unreadable)
       return { status: 'unknown', reason: `the identities cannot be read: ${error.message}` };
@@ -143,7 +139,7 @@ export function parseIdentitiesReading(body: Uint8Array): Reading {
 
 /** Parses the placeholder document that a set stores when its identities were not captured. */
 export const parseAbsenceReading = (body: Uint8Array): Reading =>
-  buildAbsentIdentitiesReading(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())));
+  toIdentitiesReading(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())).identity);
 
 class Unreadable extends Error {}
 

@@ -3,12 +3,14 @@ import { defineError } from '../../core/errors.ts';
 import { MAX_SEQ } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { createSeqRange, mapConcurrent } from '../concurrency.ts';
+import { createSeqRange } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
+import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey } from '../layout.ts';
+import { listFolderNames } from '../listing.ts';
 import type { ManifestLog } from '../manifest-log.ts';
-import { isAsSigned, listFolderNames, toLog } from '../members/compare-logs.ts';
+import { isAsSigned, toLog } from '../members/compare-logs.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 
@@ -124,7 +126,7 @@ export async function assertSignedByTrustedKey(
   const { vault } = context.copy;
   if (!context.trust.has(signer)) await trustKeyIfEndorsed(context, signer);
   context.keysNeeded.add(getPublicKeyObjectKey(signer));
-  const result = await checkTrustedSignature(vault, context.trust, signer, bytes, (each) => getSignatureKey(key, each));
+  const result = await checkTrustedSignature(vault, context.trust, { key, bytes }, signer);
   if (result === 'untrusted')
     throw new CatchUpRefused(`${key} in ${vault.url} is signed by ${signer}, an unknown key`, UNKNOWN_SIGNER_REMEDY);
   if (result !== 'good')

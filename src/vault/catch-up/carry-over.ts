@@ -10,8 +10,8 @@ import { Manifest } from '../../core/sets/manifest.ts';
 import { Rollback } from '../../core/sets/rollback.ts';
 import { ScheduleRecord } from '../../core/time/recorded-schedule.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
@@ -23,11 +23,11 @@ import {
   getLeasesPrefix,
   getManifestKey,
   getManifestsPrefix,
-  getSignatureKey,
   getTombstoneKey,
   parseKeyNumber,
 } from '../layout.ts';
-import { listFolderNames, toLog } from '../members/compare-logs.ts';
+import { listFolderNames } from '../listing.ts';
+import { toLog } from '../members/compare-logs.ts';
 import { recordRollbackIfPositionFell } from '../rollbacks.ts';
 import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
 import { RetentionRefused } from '../sets/retain.ts';
@@ -119,8 +119,8 @@ async function readLog<T>(vault: Vault, prefix: string, schema: z.ZodType<T>): P
 }
 
 /** Only what a trusted key has signed is signed again. */
-const isTrusted = async ({ vault, trust }: CarryOverPorts, { key, bytes }: Document<unknown>, signer: string) =>
-  (await checkTrustedSignature(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest))) === 'good';
+const isTrusted = async ({ vault, trust }: CarryOverPorts, document: Document<unknown>, signer: string) =>
+  (await checkTrustedSignature(vault, trust, document, signer)) === 'good';
 
 const digestOf = (value: unknown) => sha256(toCanonicalBytes(value));
 

@@ -1,8 +1,8 @@
 import { Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { HISTORY } from '../chain/history.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { type CitedObject, hashObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { type Document, readDocument } from '../documents.ts';

@@ -1,6 +1,6 @@
 import { Rollback } from '../../core/sets/rollback.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { NODE_RECORD_FOLDERS } from '../copies/copy-vault.ts';
 import { readDocument } from '../documents.ts';
 import {

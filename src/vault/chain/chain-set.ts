@@ -1,7 +1,8 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { readSealedManifestWithSignature } from '../manifest-log.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../manifests.ts';
 import { listDocumentNumbersAndGapStarts } from '../numbered.ts';

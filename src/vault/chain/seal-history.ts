@@ -9,20 +9,13 @@ import {
 } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { Seq, toInstant } from '../../core/names.ts';
-import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
 import { getChainFileKey, getChainManifestKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
-import { storeSignerPublicKey } from '../trust.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { HISTORY } from './history.ts';
 import { FIRST_SUMMARIZED_RUN, putChainSummary } from './state.ts';
-
-export interface SealHistoryPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
-  readonly signer: Signer;
-}
 
 type Records = readonly Document<ChainRecord>[];
 
@@ -35,7 +28,7 @@ export async function sealNextChainManifest(
   run: ChainRun,
   agreement: Document<ChainAgreement>,
   records: Records,
-  ports: SealHistoryPorts,
+  ports: SigningPorts,
 ): Promise<Document<ChainManifest>> {
   const { vault, clock, signer } = ports;
   assertRecordsReachAgreedEnd(agreement.value, records);

@@ -3,8 +3,8 @@ import { ChainSummary } from '../../core/chain/summary.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { type Document, putSigned } from '../documents.ts';
 import {
   getChainManifestKey,
@@ -14,8 +14,8 @@ import {
   parseKeyNumber,
 } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
-import { isSignedByTrustedKey, readIfIntact } from '../summaries.ts';
-import { loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { readIfIntact } from '../summaries.ts';
+import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys } from '../trust.ts';
 import { HISTORY, readCitedRecord, readHistory } from './history.ts';
 
 /** A chain's history, added up. */

@@ -4,7 +4,7 @@ import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Seal } from '../../core/seen.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbersAndGapStarts } from '../numbered.ts';

@@ -11,7 +11,7 @@ import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../co
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { getReadingIfKnown } from '../../core/sets/positions.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
 import type { LivePosition, Rejection, VaultCheckPorts } from './ports.ts';
 import type { Candidate, Candidates } from './sets.ts';

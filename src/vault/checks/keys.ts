@@ -3,7 +3,7 @@ import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../core/check
 import { LedgerholdError } from '../../core/errors.ts';
 import type { KmsKeyStatus } from '../../core/kms.ts';
 import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { RetainedSets } from '../rotation/retained-sets.ts';
 
 export const KEYS_CHECK: CheckInfo = { id: 'kms-keys', title: 'KMS keys', needs: 'aws', alarm: 'KEY_ENDANGERED' };

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readDocument } from '../documents.ts';
 import { getChainFileKey } from '../layout.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';

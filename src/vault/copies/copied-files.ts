@@ -1,7 +1,7 @@
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { BackupCopy } from '../../core/snapshots/copy-retention.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readLatestLease } from '../leases.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
 import { isArtifactKey } from '../sets/expire.ts';

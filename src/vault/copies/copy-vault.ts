@@ -1,5 +1,5 @@
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import {
   CONFIGS_PREFIX,
   FORKS_PREFIX,
@@ -9,12 +9,12 @@ import {
   parseKeyNumber,
   REPORTS_PREFIX,
 } from '../layout.ts';
+import { listFolderNames } from '../listing.ts';
 import {
   compareLog,
   getNodeLogs,
   isBehindOrForked,
   type LogComparison,
-  listFolderNames,
   listMemberLogs,
   toLog,
   VaultOutdated,

@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { HISTORY } from '../chain/history.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
 import { readSealedManifest, SETS } from '../manifest-log.ts';
 import {

@@ -100,19 +100,3 @@ export async function isAsSigned(vault: Vault, key: string, bytes: Uint8Array | 
 }
 
 export const isBehindOrForked = ({ state }: LogComparison): boolean => state === 'behind' || state === 'forked';
-
-/** Lists the names in a folder, with one listing for each. */
-export async function listFolderNames(vault: Vault, folder: string): Promise<string[]> {
-  const names: string[] = [];
-  for (let after = `${folder}/`; ; ) {
-    let name: string | undefined;
-    for await (const { key } of vault.list(`${folder}/`, after)) {
-      name = key.slice(folder.length + 1).split('/')[0];
-      break;
-    }
-    if (name === undefined) return names;
-    names.push(name);
-    // '0' is the byte after '/', so this skips all other keys of this name.
-    after = `${folder}/${name}0`;
-  }
-}

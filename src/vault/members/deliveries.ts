@@ -12,12 +12,11 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { Seq, toInstant } from '../../core/names.ts';
-import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, putSigned } from '../documents.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey } from '../layout.ts';
-import { storeSignerPublicKey } from '../trust.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import {
   assertCitesPrevious,
   createMissingDocumentError,
@@ -131,19 +130,13 @@ export async function readDeliveredState(vault: Vault, { member, since }: Member
 const listReceiptObjects = ({ seq, delivered }: DeliveryReceipt): [string, DeliveredObjectRef][] =>
   delivered.map(({ key, kind, manifest }) => [key, { kind, manifest, receipt: seq }]);
 
-export interface ReceiptPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
-  readonly signer: Signer;
-}
-
 /**
  * Writes a receipt for a batch after the newest one, which another delivery may have written. An object that another
  * receipt lists already is not listed again, so it counts once. Resolves to the new state. If the member has registered
  * another destination meanwhile, writes nothing: the old destination no longer counts. Rejects with `NotADocument`.
  */
 export async function appendReceipt(
-  { vault, clock, signer }: ReceiptPorts,
+  { vault, clock, signer }: SigningPorts,
   member: Member,
   state: DeliveredState,
   batch: {

@@ -18,8 +18,9 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
+import type { SigningPorts } from '../trust.ts';
 import { type DeliveryUnit, isDamageError } from './deliverables.ts';
-import { appendReceipt, type DeliveredState, type ReceiptPorts } from './deliveries.ts';
+import { appendReceipt, type DeliveredState } from './deliveries.ts';
 import { readMember } from './members.ts';
 
 /** How often the registry is read again during a delivery. */
@@ -35,7 +36,7 @@ class TakesOther extends Error {
   override readonly name = 'TakesOther';
 }
 
-export interface DeliverySessionPorts extends ReceiptPorts {
+export interface DeliverySessionPorts extends SigningPorts {
   readonly signal: AbortSignal;
   readonly onObject?: (member: string, item: Deliverable) => void;
 }

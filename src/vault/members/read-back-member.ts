@@ -1,15 +1,15 @@
 import { MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
 import { allowsReadBack, findNextReadBackPosition, isReadBackDue } from '../../core/members/read-back.ts';
+import type { SigningPorts } from '../trust.ts';
 import { type CheckPorts, runDestinationCheck } from './check.ts';
-import type { ReceiptPorts } from './deliveries.ts';
 import { updateMember } from './members.ts';
 import { appendReadBack, loadNewestReadBack } from './read-backs.ts';
 import { type ReadBounds, ReadsTakenBack, readBackObjectsOfDay } from './read-day.ts';
 
 export type { ReadBounds } from './read-day.ts';
 
-interface ReadBackPorts extends CheckPorts, ReceiptPorts {
+interface ReadBackPorts extends CheckPorts, SigningPorts {
   readonly signal: AbortSignal;
 }
 

@@ -5,8 +5,7 @@ import { Seq } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
 import { getReadBackKey } from '../layout.ts';
-import { storeSignerPublicKey } from '../trust.ts';
-import type { ReceiptPorts } from './deliveries.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { findNewestDocumentSeq, PROOFS, requireSignedDocument } from './documents.ts';
 
 export interface NewestReadBacks {
@@ -35,7 +34,7 @@ export type ReadBackResult = Pick<
 
 /** Writes a read-back record. Resolves to undefined if another read-back wrote the same number first. */
 export async function appendReadBack(
-  { vault, signer }: ReceiptPorts,
+  { vault, signer }: SigningPorts,
   member: Member,
   { head, newest }: NewestReadBacks,
   { newlyProven, ...read }: ReadBackResult,

@@ -16,8 +16,8 @@ import {
   getWorstFindingStatus,
 } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBackKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';

@@ -5,7 +5,7 @@ import { Member } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
 import { readDocument } from '../documents.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';

@@ -121,15 +121,15 @@ async function readVerifiedManifest<M extends Manifest | ChainManifest>(
   seq: number,
 ): Promise<{ readonly value: M; readonly documents: CitedObject[] } | 'damaged' | 'unverified'> {
   const key = log.getKey(node, seq);
-  const toSignatureKey = (digest: string) => getSignatureKey(key, digest);
   for (const from of second !== undefined && seq <= second.head ? [vault, second.vault] : [vault]) {
     const found = await readIfIntact(from, key, log.schema);
     if (found?.value.seq !== seq || found.value.node !== node) continue;
-    const checked = await checkTrustedSignature(from, trust, found.value.signer, found.bytes, toSignatureKey);
+    const checked = await checkTrustedSignature(from, trust, { key, bytes: found.bytes }, found.value.signer);
     if (checked === 'untrusted') return 'unverified';
     if (checked !== 'good') continue;
-    const signature = from === vault ? undefined : await from.get(toSignatureKey(found.sha256));
-    const copied = signature === undefined ? [] : [{ key: toSignatureKey(found.sha256), sha256: sha256(signature) }];
+    const signature = from === vault ? undefined : await from.get(getSignatureKey(key, found.sha256));
+    const copied =
+      signature === undefined ? [] : [{ key: getSignatureKey(key, found.sha256), sha256: sha256(signature) }];
     return { value: found.value, documents: [{ key, sha256: found.sha256 }, ...copied] };
   }
   const findings: Finding[] = [];

@@ -4,7 +4,7 @@ import { formatCount } from '../../core/format-count.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { buildControl, buildRow, type Control, type Row, type RowParts } from '../../core/report/report.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../evidence.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
 import { citeEnds, listProblems, type NodeBackups, type ReportFacts } from './backups.ts';

@@ -4,7 +4,7 @@ import { type DeliveryReceipt, getFullyDeliveredPosition, isSubscribedToChain } 
 import { MANUAL_SUSPENSION_FAULT, type Member } from '../../core/members/members.ts';
 import { buildControl, buildRow, type Citation, type Control, type RowParts } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { readDeliveryReceiptsNewestFirst } from '../members/deliveries.ts';
 import { readMemberVersions } from '../members/members.ts';

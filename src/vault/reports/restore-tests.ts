@@ -4,7 +4,7 @@ import { DrillRecord, findFirstWorstOrLastStep } from '../../core/sets/drill.ts'
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getDrillsPrefix, parseKeyNumber } from '../layout.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';

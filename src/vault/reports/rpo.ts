@@ -3,7 +3,7 @@ import { toInstant } from '../../core/names.ts';
 import { type LossGap, measureLoss, type Objective } from '../../core/report/loss.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
 import { readObjectives } from './objectives.ts';
 

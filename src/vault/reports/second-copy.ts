@@ -3,9 +3,9 @@ import { buildControl, buildRow, type Control, type RowParts } from '../../core/
 import { findPgBackRestReference, getPhysicalBackupId } from '../../core/sets/pgbackrest.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { verifyHistory } from '../chain/verify-history.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
 import { verifySets } from '../verify/verify.ts';
 import { readOrAddFinding } from '../verify-log.ts';

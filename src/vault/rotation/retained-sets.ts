@@ -2,7 +2,7 @@ import { formatSetId } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { listSetKmsKeys } from '../../core/rotation/node-keys.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getManifestKey } from '../layout.ts';
 import { listVaultSubfolderNames, readManifest } from '../manifests.ts';
 import { listOpenSeqsAndTombstones } from '../sets/kept.ts';

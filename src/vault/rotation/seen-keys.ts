@@ -4,8 +4,8 @@ import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { initOrAssertVaultNetwork } from '../format.ts';
-import { getLedgerRecordKey, getSignatureKey } from '../layout.ts';
-import { checkTrustedSignature, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { getLedgerRecordKey } from '../layout.ts';
+import { isSignedByTrustedKey, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
@@ -29,11 +29,7 @@ export async function readSeenKeysIfTrusted(
   const key = getSeenKeysRecordKey(slotRef);
   const found = await readOrAddFinding([], key, () => readDocument(vault, key, SeenKeys));
   if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
-  const { value, bytes } = found;
-  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
-    getSignatureKey(key, digest),
-  );
-  return checked === 'good' ? value : undefined;
+  return (await isSignedByTrustedKey(vault, trust, found)) ? found.value : undefined;
 }
 
 /** The newest trusted record of an earlier slot. */

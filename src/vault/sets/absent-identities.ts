@@ -8,8 +8,8 @@ import {
   type Absence,
   AbsentIdentities,
   buildAbsentIdentitiesNotes,
-  buildAbsentIdentitiesReading,
   getIdentitiesState,
+  toIdentitiesReading,
 } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
@@ -60,7 +60,7 @@ export async function storeAbsentIdentitiesMarker(
     startedAt,
     endedAt: toInstant(clock.now()),
     artifacts: [{ key, size, sha256, content: ABSENT_CONTENT, encodings: [], plain: { size } }],
-    reading: buildAbsentIdentitiesReading(value),
+    reading: toIdentitiesReading(value.identity),
     versions: {},
     notes: buildAbsentIdentitiesNotes(value),
   };

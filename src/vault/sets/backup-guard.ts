@@ -1,7 +1,7 @@
 import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/backup-guard.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readDocument } from '../documents.ts';
 import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout.ts';
 import { readOrAddFinding } from '../verify-log.ts';

@@ -4,9 +4,9 @@ import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
-import { getDrillKey, getDrillsPrefix, getSignatureKey } from '../layout.ts';
+import { getDrillKey, getDrillsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Signs a drill's record, stores it after the newest one, and adds its outcome to the evidence. Resolves to its key. */
@@ -69,10 +69,5 @@ export async function findNewestPassedDrill(
 
 async function readDrillIfTrusted(vault: Vault, key: string, trust: Trust): Promise<DrillRecord | undefined> {
   const drill = await readOrAddFinding([], key, () => readDocument(vault, key, DrillRecord));
-  if (drill === undefined) return undefined;
-  const { value, bytes } = drill;
-  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
-    getSignatureKey(key, digest),
-  );
-  return checked === 'good' ? value : undefined;
+  return drill !== undefined && (await isSignedByTrustedKey(vault, trust, drill)) ? drill.value : undefined;
 }

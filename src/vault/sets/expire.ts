@@ -5,7 +5,7 @@ import { Tombstone } from '../../core/sets/manifest.ts';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { putSigned } from '../documents.ts';
 import { getAttemptPrefix, getTombstoneKey } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';

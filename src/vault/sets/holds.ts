@@ -3,7 +3,7 @@ import type { Clock } from '../../core/ports.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';

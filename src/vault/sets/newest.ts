@@ -1,16 +1,21 @@
+import type { Finding } from '../../core/proof.ts';
 import { getSetBytes } from '../../core/sets/chunks.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
-import { getManifestKey, getSignatureKey } from '../layout.ts';
+import { getManifestKey } from '../layout.ts';
 import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../manifests.ts';
-import { checkTrustedSignature, type Trust } from '../trust.ts';
+import { isSignedByTrustedKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
-/** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
-export async function* readManifestsNewestFirst(vault: Vault, node: string): AsyncGenerator<StoredManifest, void> {
+/** Lazily yields a node's manifests, newest first. Adds damaged ones to `damaged`. Verifies no signature or link. */
+export async function* readManifestsNewestFirst(
+  vault: Vault,
+  node: string,
+  damaged: Finding[] = [],
+): AsyncGenerator<StoredManifest, undefined> {
   for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
-    const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
+    const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) yield manifest;
   }
 }
@@ -53,13 +58,9 @@ export async function findNewestTrustedManifest<M extends SealedManifestFields>(
   accepts: (value: M) => boolean = () => true,
 ): Promise<Document<M> | undefined> {
   for await (const manifest of manifests) {
-    const { value, key, bytes } = manifest;
+    const { value } = manifest;
     if (Date.parse(value.sealedAt) < earliestSealedAt.getTime()) return undefined;
-    if (!accepts(value)) continue;
-    const signature = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
-      getSignatureKey(key, digest),
-    );
-    if (signature === 'good') return manifest;
+    if (accepts(value) && (await isSignedByTrustedKey(vault, trust, manifest))) return manifest;
   }
   return undefined;
 }

@@ -2,7 +2,7 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import {
   getAttemptPrefix,
   getChunksPrefix,
@@ -17,6 +17,7 @@ import { readIfIntact } from '../summaries.ts';
 import {
   type LogEntry,
   readOrAddFinding,
+  type VerifiedLog,
   type VerifyContext,
   verifyLogEntry,
   verifyManifestLog,
@@ -28,13 +29,11 @@ import { EXPIRED_PER_SUMMARY, readRetentionSummary } from './summary.ts';
 
 type LogContext = Omit<VerifyContext, 'slots'>;
 
-interface OpenLog {
-  readonly entries: readonly LogEntry[];
-  readonly findings: readonly Finding[];
-}
-
 /** Like `verifyOpenLog`, with the node's newest summary. Also verifies the backups with these ids, even expired ones. */
-export async function verifyLogOfKeptAndNamedSets(context: LogContext, ids: readonly string[] = []): Promise<OpenLog> {
+export async function verifyLogOfKeptAndNamedSets(
+  context: LogContext,
+  ids: readonly string[] = [],
+): Promise<VerifiedLog> {
   const { vault, node, trust } = context;
   const named = ids.filter((id) => id.startsWith(`${node}/`)).map((id) => Number(id.slice(node.length + 1)));
   return verifyOpenLog(context, await readRetentionSummary(vault, node, { trust }), named);
@@ -48,7 +47,7 @@ export async function verifyOpenLog(
   context: LogContext,
   summary: RetentionSummary | undefined,
   alsoSeqs: readonly number[] = [],
-): Promise<OpenLog> {
+): Promise<VerifiedLog> {
   const { vault, node, network, trust } = context;
   if (summary === undefined) return verifyManifestLog(vault, node, network, trust);
   const listed = await listOpenSeqs(vault, node, summary);

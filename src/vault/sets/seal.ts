@@ -2,7 +2,6 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError } from '../../core/errors.ts';
 import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
-import type { Clock, Signer } from '../../core/ports.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
@@ -22,7 +21,7 @@ import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
 import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
 import { recordRollbackIfPositionFell } from '../rollbacks.ts';
 import { readNewestTakeover } from '../takeovers.ts';
-import { storeSignerPublicKey } from '../trust.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 
 /** The captures started further apart than the config allows. */
@@ -41,12 +40,6 @@ export const SetShrunk = defineError(
   ],
 );
 
-interface SealPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
-  readonly signer: Signer;
-}
-
 type Receipts = ReadonlyMap<string, StoredReceipts>;
 type UnnumberedManifest = Omit<Manifest, 'seq' | 'previous'>;
 
@@ -62,7 +55,7 @@ export async function sealManifest(
   fence: Fence,
   newestSeqAtClaim: number,
   protocol: Protocol,
-  ports: SealPorts,
+  ports: SigningPorts,
 ): Promise<StoredManifest> {
   const planned = sortIntoWaves(run.components, protocol);
   const receipts = await readReceiptsAndAssertCaptureOrder(run, fence, planned.predecessors, ports.vault);
@@ -99,7 +92,7 @@ async function appendManifestUnlessSlotSealed(
   unnumbered: UnnumberedManifest,
   newestSeqAtClaim: number,
   captured: CapturedFrom,
-  { vault, signer, clock }: SealPorts,
+  { vault, signer, clock }: SigningPorts,
 ): Promise<StoredManifest> {
   for (;;) {
     const existing = await findSlotManifest(vault, SETS, unnumbered, newestSeqAtClaim);

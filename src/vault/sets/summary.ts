@@ -4,8 +4,8 @@ import { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getManifestKey, getTombstonesPrefix } from '../layout.ts';
-import { isSignedByTrustedKey, readIfIntact } from '../summaries.ts';
-import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
+import { readIfIntact } from '../summaries.ts';
+import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
 
 /** Retention writes a new summary when this many more backups have expired. */
 export const EXPIRED_PER_SUMMARY = 32;

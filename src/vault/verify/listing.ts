@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Checkpoint } from '../../core/checkpoint.ts';
 import { Sha256, toInstant } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { forwardVault } from '../forward.ts';
 import {
   getChainManifestsPrefix,

@@ -12,8 +12,8 @@ import {
 import { Seq, Sha256 } from '../../core/names.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { getReadBackKey } from '../layout.ts';
 import {

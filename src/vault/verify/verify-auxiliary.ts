@@ -3,10 +3,10 @@ import { createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
 import {
@@ -14,7 +14,6 @@ import {
   getDrillsPrefix,
   getManifestKey,
   getPublicKeyObjectKey,
-  getSignatureKey,
   parseEndorsementKey,
   parseKeyNumber,
 } from '../layout.ts';
@@ -194,9 +193,7 @@ async function verifyTrustedSignature(
   trust: Trust,
   { key, value, bytes }: Document<{ readonly signer: string }>,
 ): Promise<Finding[]> {
-  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
-    getSignatureKey(key, digest),
-  );
+  const checked = await checkTrustedSignature(vault, trust, { key, bytes }, value.signer);
   if (checked === 'good' || (checked === 'untrusted' && trust.size === 0)) return [];
   return [createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`)];
 }

@@ -7,7 +7,7 @@ import { Hold } from '../../core/sets/hold.ts';
 import { Rollback } from '../../core/sets/rollback.ts';
 import { ScheduleRecord } from '../../core/time/recorded-schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../concurrency.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import {
   getHoldKey,

@@ -8,12 +8,13 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
 import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { readStoredConfigs } from '../configs.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../format.ts';
 import { FORMAT_KEY } from '../layout.ts';
+import { hasObjects } from '../listing.ts';
 import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
 import {
   listNewestReceiptAndReadBackSeqs,
@@ -349,11 +350,6 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
     findings.push(createViolation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
   }
   return { records: (await records).unread, hasLightning: await hasObjects(vault, 'lightning/') };
-}
-
-async function hasObjects(vault: Vault, prefix: string): Promise<boolean> {
-  for await (const _ of vault.list(prefix)) return true;
-  return false;
 }
 
 async function buildNothingToVerifyFinding(vault: Vault): Promise<Finding> {

@@ -9,13 +9,13 @@ import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/l
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import { tryRecordResults } from '../../../src/features/shared/evidence.ts';
-import { readNewestManifest } from '../../../src/features/shared/newest-manifest.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
 import { toRetentionFailure } from '../../../src/vault/sets/retention-results.ts';
 import { recordTakeover } from '../../../src/vault/takeovers.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -71,7 +71,7 @@ export async function findVaultFile(site: Site, pattern: RegExp): Promise<string
 
 /** Changes one byte of the newest backup of `users`, and keeps its size. Resolves to what puts the file back. */
 export async function changeNewestFile(site: Site): Promise<() => Promise<void>> {
-  const { key = '' } = (await readNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
+  const { key = '' } = (await findNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
   const path = site.resolve('vault', key);
   const bytes = await readFile(path);
   const replace = (content: Uint8Array) => rm(path).then(() => writeFile(path, content));
@@ -484,7 +484,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'newest-backup': {
     cause: afterUsers(async (site, { node }) => {
       await site.backUpNodes(node);
-      const { key = '' } = (await readNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
+      const { key = '' } = (await findNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
       await rm(site.resolve('vault', key));
     }),
     message: /users\/2: .*missing/,

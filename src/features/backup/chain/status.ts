@@ -4,9 +4,9 @@ import { type Backlog, getRecoveryPointTime, type Replacement } from '../../../c
 import { createViolation, type Finding } from '../../../core/proof.ts';
 import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { type ChainState, readChainState } from '../../../vault/chain/state.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';

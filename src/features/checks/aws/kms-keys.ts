@@ -1,9 +1,9 @@
 import type { CheckFinding } from '../../../core/checks/results.ts';
 import { isSnapshotReferenceKey } from '../../../core/snapshots/janitor.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Inspector } from '../../../vault/checks/inspect.ts';
 import { checkKmsKeys, type KeyPorts } from '../../../vault/checks/keys.ts';
 import type { CheckedNode } from '../../../vault/checks/ports.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { createCachedRetainedSetsReader } from '../../../vault/rotation/retained-sets.ts';
 import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
 import type { VaultContext } from '../../shared/context.ts';

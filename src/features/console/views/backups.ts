@@ -6,7 +6,7 @@ import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import { NoSuchKey, type Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import type { StoredEvidence } from '../../../vault/evidence.ts';
 import { getManifestKey } from '../../../vault/layout.ts';

@@ -1,5 +1,5 @@
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { SETS } from '../../../vault/manifest-log.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';

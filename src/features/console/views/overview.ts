@@ -1,7 +1,7 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getIntervalSeconds as getChainSeconds } from '../../../core/chain/settings.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';

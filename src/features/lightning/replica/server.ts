@@ -34,6 +34,7 @@ export interface ReplicaServerOptions extends MaintenanceOptions {
 
 export interface ReplicaServer {
   readonly port: number;
+  /** Also closes the open connections. */
   close(): Promise<void>;
 }
 
@@ -56,7 +57,7 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
     );
   };
 
-  const servers: Listener[] = [];
+  const servers: ReplicaServer[] = [];
   const close = async () => {
     await Promise.all(servers.map((server) => server.close()));
     await Promise.all([...replicatedNodes.values()].map((node) => node.close()));
@@ -95,13 +96,7 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
   return { port: servers[0]?.port ?? 0, close };
 }
 
-interface Listener {
-  readonly port: number;
-  /** Also closes the open connections. */
-  close(): Promise<void>;
-}
-
-async function startListening(server: Server, port: number, host: string | undefined): Promise<Listener> {
+async function startListening(server: Server, port: number, host: string | undefined): Promise<ReplicaServer> {
   const sockets = new Set<Socket>();
   server.on('connection', (socket: Socket) => {
     sockets.add(socket);

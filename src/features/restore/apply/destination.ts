@@ -216,8 +216,9 @@ export async function findLastMarkTime(
     .at(-1);
 }
 
-function formatMark(
-  { plan, component }: Destination,
+/** The comment that records on a database how far its restore has come. */
+export function formatMark(
+  { plan, component }: Pick<Destination, 'plan' | 'component'>,
   state: RestoreMark['state'],
   { clock, fencedBy }: MarkOptions,
   { leftOut = [], ...of }: Partial<Pick<RestoreMark, 'by' | 'was'>> & { readonly leftOut?: readonly LeftOut[] } = {},

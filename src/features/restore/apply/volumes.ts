@@ -1,6 +1,5 @@
-import { toInstant } from '../../../core/names.ts';
-import { getRestoreMarkIdentity, type RestorePlan } from '../../../core/restore/plan.ts';
-import { MARK_FORMAT, parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
+import { type RestorePlan } from '../../../core/restore/plan.ts';
+import { parseRestoreMark } from '../../../core/restore/state.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
@@ -11,6 +10,7 @@ import {
 } from '../../../io/postgres/servers/database-server.ts';
 import { assertNotTooOld } from './age.ts';
 import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
+import { formatMark } from './destination.ts';
 import { formatServerAddress } from './destinations.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
 import { describePositionMismatch, getAttestedPositions, parseReadingOrThrow } from './reading.ts';
@@ -97,16 +97,5 @@ async function writeRestoreMarkUnlessCommented(
   const { database } = component.target;
   const comment = (await server.listDatabases()).find(({ name }) => name === database)?.comment ?? null;
   if (comment !== null && parseRestoreMark(comment) === undefined) return;
-  const { plan: id } = getRestoreMarkIdentity(plan, component);
-  const mark: RestoreMark = {
-    format: MARK_FORMAT,
-    set: plan.set,
-    manifest: plan.manifest,
-    artifact: component.artifact.sha256,
-    plan: id,
-    state: 'in-place',
-    at: toInstant(clock.now()),
-    fencedBy,
-  };
-  await server.comment(database, JSON.stringify(mark));
+  await server.comment(database, formatMark({ plan, component }, 'in-place', { clock, fencedBy }));
 }

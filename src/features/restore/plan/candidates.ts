@@ -3,7 +3,7 @@ import type { Damage } from '../../../core/evidence/record.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Candidate } from '../../../core/restore/choose-set.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import { listRecordedDamage, toDamageFinding } from '../../../vault/verify/recorded-damage.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';

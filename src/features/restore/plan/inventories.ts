@@ -1,8 +1,8 @@
 import { getBackupInventory, type Inventory, isKnown } from '../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { queryInventory } from '../../../protocols/canton/inventory.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { withDatabaseSnapshot } from './parts.ts';

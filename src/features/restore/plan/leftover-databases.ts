@@ -2,6 +2,7 @@ import { wereReplacedBySameRestore } from '../../../core/restore/leftover-databa
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getHoldsPrefix } from '../../../vault/layout.ts';
+import { hasObjects } from '../../../vault/listing.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
@@ -22,7 +23,7 @@ export async function queryLeftoverDatabases(
   vault: Vault,
   newestManifest: StoredManifest | undefined,
 ): Promise<{ readonly answer: readonly RemovableDatabase[]; readonly unasked?: string }> {
-  if (newestManifest === undefined || !(await hasAnyKey(vault, getHoldsPrefix(newestManifest.value.node))))
+  if (newestManifest === undefined || !(await hasObjects(vault, getHoldsPrefix(newestManifest.value.node))))
     return { answer: [] };
   return queryWithFallback(async () => {
     const { node } = await prepareNodeWithCapturedNameFallback(
@@ -44,11 +45,6 @@ export async function queryLeftoverDatabases(
       };
     });
   }, []);
-}
-
-async function hasAnyKey(vault: Vault, prefix: string): Promise<boolean> {
-  for await (const _ of vault.list(prefix)) return true;
-  return false;
 }
 
 /** The `restore remove` command for these databases. Adds `--` if a name looks like an option. */

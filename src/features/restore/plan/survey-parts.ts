@@ -6,8 +6,8 @@ import {
   listPassedConsistencyCheckTimes,
   type RestoreEntry,
 } from '../../../core/restore/restore-log.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { type Promotion, queryPromotionAndLastReplayTimes } from '../../../io/postgres/replication/promotion.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import type { Context } from '../../shared/context.ts';

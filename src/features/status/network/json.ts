@@ -13,6 +13,7 @@ import {
   toUnreadableMemberJson,
   UnreadableMemberJson,
 } from '../../members/json.ts';
+import { LeftoverDatabaseJson } from '../../restore/remove.ts';
 import type { Json } from '../../shared/json.ts';
 import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.ts';
 import type { ChainStatus } from './chain-status.ts';
@@ -31,16 +32,8 @@ const commonFields = {
   damaged: z.array(z.object({ key: z.string(), code: z.string(), text: z.string() })),
 };
 
-const LeftDatabaseJson = z.object({
-  database: z.string(),
-  kind: z.enum(['unfinished', 'before', 'taken-back']),
-  set: z.string(),
-  plan: z.string().nullable(),
-  at: z.string().nullable(),
-  removable: z.boolean(),
-  when: z.string(),
-  server: z.string(),
-  bytes: z.number().nullable(),
+const RemovableDatabaseJson = z.object({
+  ...LeftoverDatabaseJson.shape,
   /** The command that removes the database. */
   remove: z.string(),
 });
@@ -66,7 +59,7 @@ const NodeStatusJson = z.object({
   /** Why Step Functions could not be queried. */
   unasked: z.string().optional(),
   /** Null if the database servers could not be queried. */
-  leftDatabases: z.array(LeftDatabaseJson).nullable(),
+  leftDatabases: z.array(RemovableDatabaseJson).nullable(),
   running: z.array(Lease.pick({ slot: true, fence: true, holder: true, at: true })),
   drill: DrillRecord.extend({ notOpened: z.array(z.string()) }).nullable(),
   takeover: Takeover.optional(),

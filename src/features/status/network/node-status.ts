@@ -11,8 +11,8 @@ import type { Assessment } from '../../../core/findings.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import {
   listRunningExecutions,
   markAbortedExecutionsFailed,

@@ -1,5 +1,4 @@
 import type { Document } from '../../../vault/documents.ts';
-import { getSignatureKey } from '../../../vault/layout.ts';
 import { checkTrustedSignature, loadPinnedAndEndorsedKeys } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
@@ -15,11 +14,7 @@ export async function checkSignaturesIfKeysGiven(
   const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
   const signatures = new Map<string, SignatureStatus>();
   for (const { id, manifest } of sets) {
-    const { key, bytes, value } = manifest;
-    const signature = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
-      getSignatureKey(key, digest),
-    );
-    signatures.set(id, signature);
+    signatures.set(id, await checkTrustedSignature(vault, trust, manifest, manifest.value.signer));
   }
   return signatures;
 }

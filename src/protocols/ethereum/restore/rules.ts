@@ -1,8 +1,6 @@
+import { isObject } from '../../../core/json.ts';
 /** A part of a chain's `config`, with names in lower case: clients ignore their case. */
 export type Rules = Readonly<Record<string, unknown>>;
-
-const isObject = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Lowercases an object's keys and drops null fields. Returns an empty object for any other value. */
 export function lowercaseKeysAndDropNulls(value: unknown): Rules {

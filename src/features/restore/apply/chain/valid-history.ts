@@ -2,10 +2,10 @@ import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../.
 import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { readChainManifestsNewestFirst } from '../../../../vault/chain/newest-history.ts';
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { type Document, UnknownFormat } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
 import { parseKeyNumber } from '../../../../vault/layout.ts';

@@ -13,9 +13,9 @@ import { sha256 } from '../../../../io/digest.ts';
 import { readSourceAddressesFromReceipts } from '../../../../vault/checks/sets.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { type Addresses, listLocalAndDeployedSourceAddresses } from '../../../backup/source-addresses.ts';
 import type { Context } from '../../../shared/context.ts';
-import { readNewestManifest } from '../../../shared/newest-manifest.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
 import { listRdsTargets } from '../../apply/snapshots.ts';
@@ -41,7 +41,7 @@ export async function recordAddressesReplacedByRestore(
     // Skip if this plan's address change is already recorded, unless the plan was applied again or undone since.
     if (log.findLast((entry) => entry.plan === digest && MOVING_ACTS.includes(entry.act))?.act === 'moved') return;
     const guard = deriveBackupRestrictions(log);
-    const newest = await readNewestManifest(vault, plan.node);
+    const newest = await findNewestManifest(vault, plan.node);
     const before = {
       guard,
       configured: listLocalAndDeployedSourceAddresses(ctx.config, prepared),

@@ -7,7 +7,7 @@ import {
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { readDocument } from '../../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../../vault/manifests.ts';
 

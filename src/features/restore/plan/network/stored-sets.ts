@@ -15,7 +15,7 @@ import { getStateTime } from '../../../../core/sets/ledger-time.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import { isRdsSnapshotArtifact } from '../../../../core/snapshots/snapshots.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { findSnapshotsRestorableInLocation } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
 import { readManifest, toRecordedPosition } from '../../../../vault/manifests.ts';

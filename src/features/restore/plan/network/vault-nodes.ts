@@ -13,8 +13,8 @@ import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../..
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positions.ts';
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { listManifestSeqsNewestFirst, listVaultSubfolderNames, readManifest } from '../../../../vault/manifests.ts';
 import { readRestoredOrTrustedEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';

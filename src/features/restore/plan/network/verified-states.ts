@@ -7,7 +7,7 @@ import {
 import type { Part, State } from '../../../../core/restore/fit.ts';
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { getManifestKey } from '../../../../vault/layout.ts';
 import { loadVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../../vault/verify/verified-set.ts';
 import type { BaseContext } from '../../../shared/context.ts';

@@ -1,0 +1,22 @@
+import type { Vault } from '../core/vault.ts';
+
+/** Lists the names in a folder, with one listing for each. */
+export async function listFolderNames(vault: Vault, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  for (let after = `${folder}/`; ; ) {
+    let name: string | undefined;
+    for await (const { key } of vault.list(`${folder}/`, after)) {
+      name = key.slice(folder.length + 1).split('/')[0];
+      break;
+    }
+    if (name === undefined) return names;
+    names.push(name);
+    // '0' is the byte after '/', so this skips all other keys of this name.
+    after = `${folder}/${name}0`;
+  }
+}
+
+export async function hasObjects(vault: Vault, prefix: string): Promise<boolean> {
+  for await (const _ of vault.list(prefix)) return true;
+  return false;
+}
