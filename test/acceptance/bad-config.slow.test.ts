@@ -120,7 +120,7 @@ nodes:
   }
 
   test.each(BAD)(
-    '%s exits with 2 and its position, without any call or write',
+    '%s in the config exits with 2 and its line number, without any call or write',
     async (_what, from, to, place, says) => {
       const yaml = good.replace(from, to);
       expect(yaml).not.toBe(good);
@@ -145,7 +145,7 @@ nodes:
     },
   );
 
-  test('the corrected config does reach the listener', async () => {
+  test('with a valid config, the same command does contact the server', async () => {
     expect(await cli(good, ['backup'])).toMatchObject({ status: 4 });
     expect(there.calls).toBeGreaterThan(0);
   });

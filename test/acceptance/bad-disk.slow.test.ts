@@ -20,7 +20,10 @@ async function canMount(): Promise<boolean> {
 
 const describeWithMounts: typeof describeWithPostgres = (await canMount())
   ? describeWithPostgres
-  : (name) => describeWithPostgres(`${name} (needs the right to mount)`, () => test.skip('not here', () => {}));
+  : (name) =>
+      describeWithPostgres(`${name} (needs the right to mount)`, () =>
+        test.skip('skipped: needs the right to mount a disk', () => {}),
+      );
 
 const MIB = 2 ** 20;
 
@@ -66,7 +69,7 @@ describeWithMounts('a vault on a disk of its own', () => {
 
   // With nothing at all left, with room for the lease, for a receipt or two, for the small artifacts.
   test.each([0, 4096, 65_536, MIB])(
-    'with %i bytes free, the run exits with 4 and stores no backup, and the next run succeeds',
+    'with %i bytes free on the vault’s disk, the backup exits with 4 and stores nothing, and the next one succeeds',
     async (room) => {
       const slot = `room-${room}`;
       const empty = await fill(room);

@@ -67,7 +67,7 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
     before = after;
   }
 
-  test('each fault is reported by name, and the backup lacks only its identities', async () => {
+  test('each failure of the identities endpoint is reported by name, and the databases are still backed up', async () => {
     const runs: Promise<ProgramResult>[] = [];
     for (const [fault] of FAULTS) {
       const { result } = await failing(fault, fault);

@@ -92,7 +92,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
         }),
     });
 
-  test('dumps in the right order verify, with the positions that were recorded', async () => {
+  test('dumps of a real Canton network taken in the right order verify, with the recorded ledger positions', async () => {
     const set = (await backup('a', 'ordered')).sealManifest?.set ?? '';
     const report = await prove([set]);
     expect(report.sets).toMatchObject([{ set, status: 'proven', findings: [] }]);
@@ -117,7 +117,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     );
   });
 
-  test('dumps with an older sequencer are refused with both timestamps, even if the steps ran in order', async () => {
+  test('dumps are rejected if the sequencer’s is older than its participant’s, and both timestamps are reported', async () => {
     const refused: Error = await backup('b', 'forked').then(
       () => Promise.reject(new Error('it was sealed')),
       (error: Error) => error,

@@ -93,7 +93,7 @@ nodes:
     });
   }
 
-  test(`${ROUNDS} ordered runs give ${ROUNDS} sets that the deep proof holds for`, async () => {
+  test(`${ROUNDS} runs in the right order give ${ROUNDS} backups that pass deep verification`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await runBackupInProcess({ ...fixture, vault, before: oneIngestion }, slot);
     const report = await prove(vault);
@@ -101,7 +101,7 @@ nodes:
     expect(report.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
   });
 
-  test(`${ROUNDS} sets sealed by a protocol with reversed edges are refused, all of them`, async () => {
+  test(`${ROUNDS} backups taken in reverse order all fail verification`, async () => {
     const vault = new MemoryVault();
     const reversed: Protocol = { ...splice, order: [['participant', 'validator-app']], laws: [] };
     for (const slot of slots)
@@ -115,7 +115,7 @@ nodes:
     }
   });
 
-  test(`${ROUNDS} reversed captures under forged receipts, and forged positions in them, are refused by what the dumps hold`, async () => {
+  test(`${ROUNDS} reverse-order backups with forged receipts and positions fail when the dumps are read`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({

@@ -69,7 +69,7 @@ nodes:
   };
   const backup = () => cli('backup', '--slot', `run-${++slot}`);
 
-  test('each run exports up to the current height, without a gap', async () => {
+  test('each chain backup exports blocks up to the current height, without a gap', async () => {
     let head = 10;
     let highest = 10;
     const growing = setInterval(() => setHead((head = Math.min(head + 1, highest))), 25);
@@ -130,7 +130,7 @@ nodes:
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 130 } });
   });
 
-  test('the whole history verifies, with the nodes’ agreement on each run’s last block', async () => {
+  test('the whole chain history verifies, and records which nodes agreed on each run’s last block', async () => {
     expect(await cli('verify', '--all', '--deep')).toMatchObject({ exit: 0, code: 'PROVEN_DEEP' });
     const { json } = await runCli(['history', '--json'], { cwd });
     const files = json()['files'] as { start: { number: number }; end: { number: number } }[];

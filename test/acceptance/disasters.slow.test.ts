@@ -169,7 +169,7 @@ nodes:
   ];
 
   test.each(disasters)(
-    '$name',
+    'a synchronizer is restored from a plan and keeps working after $name',
     async ({ lost, copied, happens, goesBack }) => {
       network.start();
       const older = await backup('bank');

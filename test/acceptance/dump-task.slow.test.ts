@@ -170,7 +170,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('writes an encrypted dump to the vault, with its positions and result', async () => {
+  test('the dump task writes an encrypted dump to the vault, with its positions and result', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: 0 });
@@ -189,7 +189,7 @@ describeWithPostgres('the program of the dump task', () => {
     if (password !== '') expect(everything).not.toContain(password);
   });
 
-  test('a duplicate task for the same attempt does not disturb the first', async () => {
+  test('a duplicate dump task for the same attempt does not disturb the first', async () => {
     const order = await claimed(orderAt('twice'));
     const first = start({ ...order, ...slow });
     await untilBeating(order, 1);
@@ -199,7 +199,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(first.program.exitCode).toBeNull();
   });
 
-  test('stops when another run takes over, and leaves no dump or result', async () => {
+  test('the dump task stops when another run takes over, and leaves no dump or result', async () => {
     const order = await claimed(orderAt('stale', slow));
     const { ended } = start(order);
     await untilBeating(order, 2);
@@ -209,13 +209,13 @@ describeWithPostgres('the program of the dump task', () => {
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
   });
 
-  test('does not start without holding the lease', async () => {
+  test('the dump task does not start without holding the lease', async () => {
     const order = orderAt('nobody');
     expect(await start(order).ended).toMatchObject({ code: 5 });
     expect(await keysOf(order)).toEqual([]);
   });
 
-  test('stops cleanly on request, and says so', async () => {
+  test('the dump task stops cleanly on request, and says so', async () => {
     const order = await claimed(orderAt('asked', slow));
     const { program, ended } = start(order);
     await untilBeating(order, 2);
@@ -225,7 +225,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(await keysOf(order)).not.toContain('participant.dump.zst.sealed');
   });
 
-  test('a killed task leaves nothing that looks like a dump', async () => {
+  test('a killed dump task leaves nothing that looks like a dump', async () => {
     const order = await claimed(orderAt('killed', slow));
     const { program, ended } = start(order);
     await untilBeating(order, 2);
@@ -238,14 +238,14 @@ describeWithPostgres('the program of the dump task', () => {
     ['a secret that is not there', { source: { urlSecretArn: `${SECRETS}none` } }, 'SecretUnavailable', 4],
     ['a database that is not there', { source: { url: 'postgres://u@127.0.0.1:9/none' } }, 'DatabaseUnavailable', 4],
     ['a database of another role', { source: { urlSecretArn: `${SECRETS}app` } }, 'WrongDatabase', 1],
-  ])('reports %s by name, with the documented exit code', async (what, changes, name, exit) => {
+  ])('the dump task reports %s by name, with the documented exit code', async (what, changes, name, exit) => {
     const order = await claimed(orderAt(what.replaceAll(' ', '-'), changes));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: exit });
     expect(await resultOf(order)).toMatchObject({ status: 'failed', name, remedy: expect.stringMatching(/\w/) });
   });
 
-  test('refuses a secret that still points to the primary from before a failover', async () => {
+  test('the dump task refuses a secret that still points to the primary from before a failover', async () => {
     const order = await claimed(orderAt('replaced', { node: 'moved-1' }));
     const replaces = [formatSourceWithoutCredentials({ url: network.participantUrl })];
     await appendRestoreEntry(vault, generateKeys().signer, {
@@ -265,7 +265,7 @@ describeWithPostgres('the program of the dump task', () => {
       if (/\/(restores|leases)\/moved-1\//.test(key)) s3.memory.objects.delete(key);
   });
 
-  test('refuses invalid environment variables', async () => {
+  test('the dump task refuses invalid environment variables', async () => {
     const { code, log } = await start({ ...orderAt('bad'), fence: 0 }).ended;
     expect({ code, log }).toMatchObject({ code: 2, log: expect.stringContaining('DumpOrderUnusable') });
   });

@@ -68,7 +68,7 @@ nodes:
     promisify(exec)(command, { env: { ...process.env, PGPASSWORD: network.server('sequencer').password } });
 
   test(
-    'later restore plans skip backups that contain the undone events',
+    'after a failover that lost events, restore plans skip the backups that contain them',
     async () => {
       network.start();
       for (const node of ['sync', 'bank']) await backup(node);

@@ -126,7 +126,7 @@ nodes:
   };
 
   test(
-    'does not fail over to a server that is no standby of the old one',
+    'failover refuses a server that is not a standby of the old primary',
     async () => {
       const to = (url: string | undefined) =>
         runCli(['restore', 'failover', '--lost', 'sync/sequencer'], {
@@ -148,7 +148,7 @@ nodes:
   );
 
   test(
-    'does not fail over while the old site is writable, or to a sequencer that lacks events',
+    'failover is refused while the old site is writable, or if the standby sequencer lacks events',
     async () => {
       network.start();
       await network.oneEvent();
@@ -194,7 +194,7 @@ nodes:
   );
 
   test(
-    'fails over by plan, once the sequencer’s standby has replayed all that it has',
+    'failover succeeds once the sequencer’s standby has replayed all the log it received',
     async () => {
       const monitor = `CREATE ROLE monitor LOGIN PASSWORD '${network.server('participant').password}'`;
       await tell(superuser('participant'), `${monitor} IN ROLE pg_read_all_data, pg_monitor`);

@@ -118,7 +118,7 @@ nodes:
     });
   });
 
-  test('then the participant is restored, though its newest backup has events that were undone', async () => {
+  test('a participant is restored from an older backup if its newest has events that the sequencer lost', async () => {
     expect(kept).toHaveLength(4);
     expect(await cli('restore', 'remove', ...kept)).toMatchObject({ exit: 0 });
     expect(await disaster(['bank'], ['app', 'participant'])).toMatchObject({
@@ -178,7 +178,7 @@ nodes:
     });
   });
 
-  test('a plan is a folder of files with instructions for people', async () => {
+  test('a restore plan is a folder of files with instructions for people', async () => {
     const planned = await runCli(['restore', 'plan', '--lost', 'sync/sequencer', '--out', 'plans'], {
       cwd: folder,
       env,
@@ -215,7 +215,7 @@ nodes:
     expect(await readdir(folder)).toEqual(before);
   });
 
-  test('the check does not mistake a half-finished restore for a complete one', async () => {
+  test('restore check does not mistake a half-finished restore for a complete one', async () => {
     await network.stop();
     await network.lose('sequencer');
     expect(await cli('restore', 'apply', 'plans/sync-4.json', '--fenced', '--identity', 'identity.txt')).toMatchObject({
@@ -229,7 +229,7 @@ nodes:
     expect(await network.forks()).not.toEqual([]);
   });
 
-  test('a surviving component needs an address in the config', async () => {
+  test('a restore plan needs the address of each surviving database in the config', async () => {
     await network.lose('participant');
     expect(await cli('restore', 'plan', '--lost', 'sync')).toMatchObject({
       exit: 3,

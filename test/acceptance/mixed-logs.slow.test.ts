@@ -82,7 +82,7 @@ const suite = (): void => {
   }
 
   test(
-    'is restored from the logs of RDS and of self-hosted servers, with no node ahead',
+    'a network is restored from the logs of RDS and self-hosted servers, with no node ahead of its source',
     async () => {
       toy.start();
       await sleep(3 * APART * 1000 + 3000);

@@ -127,7 +127,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
   });
   afterAll(() => rmSync(join(folder, '..'), { recursive: true, force: true }));
 
-  test('compiles against the package’s types, and a misspelt property does not', () => {
+  test('a user’s CDK app compiles against the package’s types, but not with a misspelled property', () => {
     bin('typescript/bin/tsc', ['--skipLibCheck', 'false']);
     // As older releases of `cdk init` wrote it.
     bin('typescript/bin/tsc', ['--skipLibCheck', 'false', '--lib', 'es2020']);
@@ -163,7 +163,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(JSON.stringify(ofType('AWS::CloudWatch::Dashboard'))).toContain('Are all members served?');
   });
 
-  test('gets the same warnings as the built-in app', () => {
+  test('a user’s CDK app gets the same warnings as the built-in app', () => {
     const elsewhere = CONFIG.replace('{ rds: participant-1 }', '{ postgres: { url: postgres://db.example.com/p } }');
     writeFileSync(join(folder, 'elsewhere.yaml'), elsewhere);
     const synth = [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts'];
@@ -180,11 +180,11 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(result.split('\n').length).toBeLessThan(15);
   });
 
-  test('passes its own Jest tests', () => {
+  test('a user’s CDK app passes its own Jest tests', () => {
     expect(() => bin('jest/bin/jest.js', ['--silent'])).not.toThrow();
   });
 
-  test('runs with ts-node, as an ES module and in JavaScript', () => {
+  test('a user’s CDK app runs with ts-node, as an ES module and in JavaScript', () => {
     const options = ['--compiler', 'typescript5', '--transpileOnly'];
     bin('ts-node/dist/bin.js', [...options, 'bin/my.ts']);
     const imported = `import { backupsOf } from 'ledgerhold/cdk'; backupsOf('ledgerhold.yaml')[0].group;`;

@@ -68,19 +68,22 @@ nodes:
   // Where the system's own packages have the newest version there is nothing to miss.
   const testIfMissed = isOnlyInCache(newest) ? test : test.skip;
 
-  testIfMissed('a version without client tools is refused before the first dump, with what to install', async () => {
-    const expected = {
-      name: expect.stringMatching(/^(NoPostgresTools|ToolOlderThanServer)$/),
-      remedy: expect.stringContaining(`ledgerhold postgres install ${newest}`),
-    };
-    const refused = await run(['backup', '--node', 'node-1'], bare());
-    expect([refused.exit, refused.json()['error']]).toEqual([2, expect.objectContaining(expected)]);
-    const kept = await readdir(join(folder, 'vault'), { recursive: true });
-    expect(kept.filter((name) => name.includes('older') || name.includes('receipts'))).toEqual([]);
-    const doctor = await run(['doctor'], bare());
-    expect(doctor.exit).toBe(2);
-    expect(doctor.stdout).toContain(`ledgerhold postgres install ${newest}`);
-  });
+  testIfMissed(
+    'a PostgreSQL version without client tools is refused before the first dump, with what to install',
+    async () => {
+      const expected = {
+        name: expect.stringMatching(/^(NoPostgresTools|ToolOlderThanServer)$/),
+        remedy: expect.stringContaining(`ledgerhold postgres install ${newest}`),
+      };
+      const refused = await run(['backup', '--node', 'node-1'], bare());
+      expect([refused.exit, refused.json()['error']]).toEqual([2, expect.objectContaining(expected)]);
+      const kept = await readdir(join(folder, 'vault'), { recursive: true });
+      expect(kept.filter((name) => name.includes('older') || name.includes('receipts'))).toEqual([]);
+      const doctor = await run(['doctor'], bare());
+      expect(doctor.exit).toBe(2);
+      expect(doctor.stdout).toContain(`ledgerhold postgres install ${newest}`);
+    },
+  );
 
   test('each database is dumped by the tools of its own version', async () => {
     // Nothing compares two apps: the set is sealed, and not proven.

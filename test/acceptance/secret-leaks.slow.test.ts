@@ -136,7 +136,7 @@ describeWithPostgres('secrets', () => {
     expect(files.filter(({ name }) => name.startsWith(scratch))).toEqual([]);
   });
 
-  test('the same search does find the secrets in decrypted files', async () => {
+  test('control: the search for leaked secrets does find them in decrypted files', async () => {
     const decrypt = createAgeDecryption(await readText(fixture, 'identity.txt'));
     const found = new Map<string, string[]>();
     for (const { name } of (await readAll(join(fixture.folder, 'vault'))).filter(({ name }) =>
@@ -153,7 +153,7 @@ describeWithPostgres('secrets', () => {
     });
   });
 
-  test('with encryption: none, the same search does find the secrets', async () => {
+  test('control: the search for leaked secrets does find them with `encryption: none`', async () => {
     const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
     const outcome = await fixture.run(['backup', '--config', await fixture.config('clear.yaml', yaml)], env);
     expect(outcome).toMatchObject({ status: 0, stderr: expect.stringContaining('encryption: none') });

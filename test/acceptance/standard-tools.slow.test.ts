@@ -20,7 +20,7 @@ describeWithTools('using only standard tools and the format specification', () =
   });
   afterAll(() => fixture.stop());
 
-  test('checks signatures, chain and order, and restores a backup', async () => {
+  test('a backup can be verified and restored with standard tools alone', async () => {
     for (const slot of ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z']) {
       expect(await fixture.run(['backup', '--slot', slot])).toMatchObject({ status: 0 });
     }
@@ -37,7 +37,7 @@ describeWithTools('using only standard tools and the format specification', () =
   // A server of 17 or newer takes what newer tools send.
   const describeIfOlder = usualMajor !== undefined && usualMajor < 17 ? describeWithEveryPostgres : describe.skip;
   describeIfOlder('a backup made with newer PostgreSQL tools than the server', () => {
-    test('the backup is restored into the older PostgreSQL server', async () => {
+    test('a dump made with newer tools is restored into the older PostgreSQL server', async () => {
       const tools = getPostgresBin(17);
       const yaml = fixture.yaml
         .replaceAll('_DB_URL } }', `_DB_URL }, tools: ${tools} }`)

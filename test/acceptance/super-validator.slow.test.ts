@@ -56,13 +56,13 @@ nodes:
     return { exit, json: json() };
   };
 
-  test('is backed up and verified, with the identities of its nodes', async () => {
+  test('a super validator is backed up and verified, with the identities of its nodes', async () => {
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const deep = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(deep).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('passes a restore test, and is restored from a plan', async () => {
+  test('a super validator passes a restore test, and is restored from a plan', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
     const planned = await cli('restore', 'plan', '--out', 'plan.json');
     expect(planned).toMatchObject({ exit: 0, json: { code: 'PLANNED' } });

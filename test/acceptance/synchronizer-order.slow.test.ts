@@ -61,7 +61,7 @@ nodes:
   }
 
   test(
-    `${4 * TIMES} ordered runs: in no set is a reader ahead of its source`,
+    `in ${4 * TIMES} ordered backups, no database is ahead of the one it reads from`,
     async () => {
       expect(await runs(4 * TIMES, canton)).toEqual(Array.from({ length: 4 * TIMES }, () => ['proven']));
     },

@@ -68,7 +68,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     return { exit, json: json() };
   };
 
-  test('backups verify, each app against its own participant', async () => {
+  test('backups of a node with eleven components verify, each app against its own participant', async () => {
     const { exit, json } = await cli('backup');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const proved = await cli('verify', '--deep', '--identity', 'identity.txt');

@@ -45,7 +45,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('verifies every byte without a config, and prints the newest manifest’s digest', async () => {
+  test('verify checks every byte without a config, and prints the newest manifest’s digest', async () => {
     expect(sets.map(({ state }) => state)).toEqual(['expired', 'expired', 'kept']);
     const { status, json } = await verify(...key);
     expect({ status, json }).toMatchObject({
@@ -120,12 +120,12 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     [['verify'], 2, 'ConfigMissing'],
     [['back'], 2, 'UsageError'],
     [[], 2, 'UsageError'],
-  ])('%j exits with %i %s', async (args, status, name) => {
+  ])('the command %j exits with %i %s', async (args, status, name) => {
     const result = await fixture.run(args);
     expect(result).toMatchObject({ status, json: { ok: false, error: { name, remedy: expect.stringMatching(/\w/) } } });
   });
 
-  test.each(['./nowhere', './vault/keys'])('does not pass %s, which is not a vault', async (vault) => {
+  test.each(['./nowhere', './vault/keys'])('verify fails on %s, which is not a vault', async (vault) => {
     const result = await fixture.run(['verify', '--all', '--vault', vault, ...key]);
     expect([1, 3]).toContain(result.status);
   });
@@ -148,22 +148,17 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
   };
   const cut = async (file: string) => writeFile(file, (await readFile(file)).subarray(0, -1));
 
-  test.each(KINDS)(
-    'finds a flipped bit in, a truncation of, and the loss of %s, with exit 1',
-    async (kind, pattern) => {
-      for (const [what, harm] of [
-        ['flip', flip],
-        ['cut', cut],
-        ['loss', rm],
-      ] as const) {
-        await damaged(pattern, harm);
-        const result = await runCli(['verify', '--all', '--vault', './damaged', ...key, '--json'], {
-          cwd: fixture.folder,
-        });
-        expect(`${kind}, ${what}: ${result.exit} ${String(result.json()['code'])}`).toBe(
-          `${kind}, ${what}: 1 VIOLATED`,
-        );
-      }
-    },
-  );
+  test.each(KINDS)('verify exits with 1 if %s has a flipped bit, is truncated or is missing', async (kind, pattern) => {
+    for (const [what, harm] of [
+      ['flip', flip],
+      ['cut', cut],
+      ['loss', rm],
+    ] as const) {
+      await damaged(pattern, harm);
+      const result = await runCli(['verify', '--all', '--vault', './damaged', ...key, '--json'], {
+        cwd: fixture.folder,
+      });
+      expect(`${kind}, ${what}: ${result.exit} ${String(result.json()['code'])}`).toBe(`${kind}, ${what}: 1 VIOLATED`);
+    }
+  });
 });

@@ -28,7 +28,7 @@ test('a denied role keeps its error name and remedy through the RDS call', async
   await expect(callRds('a snapshot', assume)).rejects.toMatchObject(refused);
 });
 
-test('a missing or incomplete response is a retryable error', async () => {
+test('a missing or incomplete response to AssumeRole is a retryable error', async () => {
   sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('busy'), { name: 'ThrottlingException' }));
   await expect(assume()).rejects.toMatchObject({ name: 'RdsUnavailable' });
   sts.on(AssumeRoleCommand).resolves({ Credentials: { ...GIVEN, SessionToken: '' } });

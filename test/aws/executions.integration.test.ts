@@ -76,7 +76,7 @@ describe('Step Functions executions', () => {
     expect(await fake.ours.describe(`${String(good)}x`)).toBeUndefined();
   });
 
-  test('an unknown status is not treated as running', async () => {
+  test('an unknown execution status is not treated as running', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     byName(fake, id).end('SOMETHING_NEW');
@@ -94,7 +94,7 @@ describe('Step Functions executions', () => {
     expect([...(await fake.ours.listRunning())].sort()).toEqual(ids.filter((_, index) => index !== 2));
   });
 
-  test('reports the states entered since the last call, oldest first, with their component', async () => {
+  test('progress lists the workflow states entered since the last call, oldest first, with their component', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     const execution = byName(fake, id);
@@ -118,7 +118,7 @@ describe('Step Functions executions', () => {
     ['ExpiredTokenException', 400, 'StepFunctionsRefused', 'usage'],
     ['ThrottlingException', 400, 'StepFunctionsUnavailable', 'external'],
     ['InternalFailure', 500, 'StepFunctionsUnavailable', 'external'],
-  ])('%s is a named error with a remedy', async (type, status, name, kind) => {
+  ])('%s from Step Functions becomes a named error with a remedy', async (type, status, name, kind) => {
     await using fake = await opened();
     fake.plan('StartExecution', { status, type }, 5);
     const error = await captureRejection(fake.ours.start('a', {}));
@@ -126,7 +126,7 @@ describe('Step Functions executions', () => {
     expect(dumpError(error)).not.toContain('secret');
   });
 
-  test('throttled calls are retried', async () => {
+  test('throttled Step Functions calls are retried', async () => {
     await using fake = await opened();
     fake.plan('DescribeExecution', { status: 400, type: 'ThrottlingException' }, 2);
     expect(await fake.ours.describe(await fake.ours.start('a', {}))).toMatchObject({ status: 'running' });

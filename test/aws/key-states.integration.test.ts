@@ -11,7 +11,7 @@ test.each<[KeyState, string | undefined]>([
   ['Updating', undefined],
   ['Disabled', 'Disabled'],
   ['Unavailable', 'Unavailable'],
-])('a key that is %s is in danger: %s', async (KeyState, fault) => {
+])('a KMS key in state %s is reported as unusable for the reason: %s', async (KeyState, fault) => {
   const kms = mockClient(KMSClient);
   kms.on(DescribeKeyCommand, { KeyId: ARN }).resolves({ KeyMetadata: { KeyId: '1', KeyState } });
   expect(await findKeyUnusableReason(new KMSClient({ region: 'eu-central-1' }), ARN)).toBe(fault);
@@ -21,7 +21,7 @@ test.each<[KeyState, string | undefined]>([
 describe('a key that only old backups use', () => {
   const refused = (name: string) => Object.assign(new Error('refused'), { name });
 
-  test('a key is checked in its own Region', async () => {
+  test('a KMS key is checked in its own Region', async () => {
     const kms = mockClient(KMSClient);
     kms.on(DescribeKeyCommand).resolves({ KeyMetadata: { KeyId: '1', KeyState: 'Disabled' } });
     const look = createKeyInspector({ region: 'us-east-1' });
@@ -37,7 +37,7 @@ describe('a key that only old backups use', () => {
     [ARN, 'ThrottlingException', { unseen: `KMS did not answer for the key ${ARN}: ThrottlingException` }],
     ['1f2e3d4c-0000-0000-0000-000000000000', 'NotFoundException', { unseen: 'NotFoundException' }],
     ['projects/p/locations/l/keyRings/r/cryptoKeys/k', 'never asked', { unseen: 'it is not in AWS KMS' }],
-  ])('%s, with KMS reporting %s, gives %j', async (key, error, sight) => {
+  ])('inspecting the key %s, when KMS answers %s, returns %j', async (key, error, sight) => {
     const kms = mockClient(KMSClient);
     kms.on(DescribeKeyCommand).rejects(refused(error));
     expect(await createKeyInspector({ region: 'us-east-1' })(key)).toEqual(sight);

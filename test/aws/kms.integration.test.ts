@@ -127,7 +127,7 @@ describe('a deployment with recipients', () => {
 
 describe('createKmsEncryption', () => {
   test.each([0, 1, 65_535, 65_536, 65_537, 300_000])(
-    'round-trips %i bytes, and discards the data keys',
+    'KMS encryption round-trips %i bytes, and discards the data keys',
     async (size) => {
       const { client, given } = fakeKms();
       const sealed = await seal(client, createSampleBytes(size));
@@ -139,7 +139,7 @@ describe('createKmsEncryption', () => {
     },
   );
 
-  test('writes the documented format', async () => {
+  test('KMS encryption writes the documented file format', async () => {
     const { client, mock } = fakeKms();
     const key = randomBytes(32);
     mock
@@ -170,7 +170,7 @@ describe('createKmsEncryption', () => {
     expect(calls).toEqual(Array(2).fill({ KeyId: ARN, KeySpec: 'AES_256', EncryptionContext: CONTEXT }));
   });
 
-  test('each single flipped bit is found', async () => {
+  test('any flipped bit in a KMS-encrypted file is detected', async () => {
     const { client } = fakeKms();
     const sealed = await seal(client, createSampleBytes(40));
     for (let bit = 0; bit < sealed.length * 8; bit++) {
@@ -183,7 +183,7 @@ describe('createKmsEncryption', () => {
     }
   });
 
-  test('cut, swapped and repeated chunks are found', async () => {
+  test('truncated, swapped and repeated chunks of a KMS-encrypted file are detected', async () => {
     const { client } = fakeKms();
     const sealed = await seal(client, createSampleBytes(3 * 65_536));
     const head = sealed.length - 3 * 65_552;
@@ -225,7 +225,7 @@ describe('createKmsEncryption', () => {
     ['NotFoundException', 'KmsKeyUnusable', 'usage'],
     ['ThrottlingException', 'KmsUnavailable', 'external'],
     ['TimeoutError', 'KmsUnavailable', 'external'],
-  ])('%s while encrypting is %s', async (awsName, name, kind) => {
+  ])('the KMS error %s during encryption is reported as %s', async (awsName, name, kind) => {
     const { client, mock } = fakeKms();
     mock.on(GenerateDataKeyCommand).rejects(awsError(awsName));
     const error = await captureRejection(seal(client, Buffer.from('sentinel')));
@@ -253,14 +253,14 @@ describe('createKmsSigner', () => {
     return { client, mock };
   }
 
-  test('sends the digest, and returns a signature over the bytes', async () => {
+  test('the KMS signer sends the digest, and returns a signature over the bytes', async () => {
     const signer = createKmsSigner(kmsWith('ECC_NIST_P256').client, 'alias/signing');
     expect(await signer.publicKeyPem()).toBe(pem);
     expect(await signer.fingerprint()).toBe(computeKeyFingerprint(pem));
     expect(verifySignature(pem, bytes, await signer.sign(bytes))).toBe(true);
   });
 
-  test('asks for the public key once, and again only after a failure', async () => {
+  test('the KMS signer asks for the public key once, and again only after a failure', async () => {
     const { client, mock } = kmsWith('ECC_NIST_P256');
     const answer = { KeySpec: 'ECC_NIST_P256', PublicKey: publicKey.export({ type: 'spki', format: 'der' }) } as const;
     mock.on(GetPublicKeyCommand).rejectsOnce(awsError('ThrottlingException')).resolves(answer);

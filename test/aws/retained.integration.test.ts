@@ -48,7 +48,7 @@ function clientsWith(others: Answers) {
 const found = (others: Answers = {}) =>
   findRetainedResources(clientsWith(others), { network: 'acme', signing: keyNumber(3), backups: keyNumber(2) });
 
-test('finds the retained resources of a vault', async () => {
+test('finds the AWS resources that a deleted stack left behind for a vault', async () => {
   expect(await found()).toEqual({
     bucket: 'acme-vault',
     accessLogs: 'acme-logs',
@@ -80,7 +80,7 @@ describe('retained resources in a deployed network', () => {
     DescribeKeyCommand: () => ({ KeyMetadata: { KeyState: 'Enabled', Arn } }),
   });
 
-  test('only the nodes’ secrets count as leftovers', async () => {
+  test('only the nodes’ secrets count as left over from a deleted stack', async () => {
     const clients = clientsWith(deployed(keyNumber(4)));
     expect([await isVaultStackDeployed(clients, 'acme'), await isVaultStackDeployed(clientsWith({}), 'acme')]).toEqual([
       true,
@@ -97,7 +97,7 @@ describe('retained resources in a deployed network', () => {
     expect(await isVaultStackDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
   });
 
-  test('the secrets’ key is a leftover if no stack has one', async () => {
+  test('the secrets’ KMS key counts as left over if no stack has one', async () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
@@ -122,7 +122,7 @@ test.each<[string, Answers, string]>([
     'restore-secret',
   ],
   ['a bucket without a key of its own', { GetBucketEncryptionCommand: () => ({}) }, 'VaultForConfig'],
-])('refuses %s, and says what to do', async (_, answers, remedy) => {
+])('the search for a deleted stack’s resources refuses %s, and says what to do', async (_, answers, remedy) => {
   const refused = { name: 'RetainedUnusable', remedy: expect.stringContaining(remedy) };
   await expect(found(answers)).rejects.toMatchObject(refused);
 });

@@ -48,7 +48,7 @@ async function readLate(stream: NodeJS.ReadableStream): Promise<string> {
 }
 
 describe('the program’s output', () => {
-  test('a slow reader gets the whole result', async () => {
+  test('a slow reader of standard output gets the whole result', async () => {
     const { child, ended } = start(['plan', '--json']);
     const [printed, code] = await Promise.all([readLate(child.stdout), ended]);
     expect(printed.length).toBeGreaterThan(200_000);
@@ -73,7 +73,7 @@ describe('the program’s output', () => {
     expect(code).toBe(2);
   });
 
-  test('a file gets the whole output', async () => {
+  test('output redirected to a file is complete', async () => {
     expect(await start(['plan', '--json'], { after: '> whole' }).ended).toBe(0);
     const { nodes } = JSON.parse(await readFile(join(cwd, 'whole'), 'utf8')) as { nodes: unknown[] };
     expect(nodes).toHaveLength(NODES);
@@ -82,7 +82,7 @@ describe('the program’s output', () => {
   test.each([
     ['is full from the start', { after: '> /dev/full' }],
     ['takes the half of it', { before: "trap '' XFSZ; ulimit -f 8;", after: '> half' }],
-  ])('a disk that %s turns success into failure', async (_what, shell) => {
+  ])('the command fails if its output goes to a disk that %s', async (_what, shell) => {
     const { child, ended } = start(['plan', '--json'], shell);
     expect(await text(child.stderr)).toMatch(/not all of the output could be written/);
     expect(await ended).toBe(4);

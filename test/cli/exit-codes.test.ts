@@ -39,7 +39,7 @@ describe('exit codes', () => {
     expect(pickWorstExitCode([])).toBe(0);
   });
 
-  test('every code that can be returned is in the table once', () => {
+  test('every exit code appears once in the table of exit codes', () => {
     const codes = EXIT_CODES.map(({ code }) => code);
     expect(new Set(codes).size).toBe(codes.length);
   });

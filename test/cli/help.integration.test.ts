@@ -29,7 +29,7 @@ const splitWords = (line: string) =>
   ).map((word) => word.replaceAll("'", ''));
 
 describe.each(paths)('ledgerhold %s -h', (path) => {
-  test('fits 80 columns, lists each option once, and has examples that parse', async () => {
+  test('a command’s help fits 80 columns, lists each option once, and has examples that parse', async () => {
     const { exit, stdout } = await runCli([...splitWords(path), '-h'], { cwd, env: {} });
     expect(exit).toBe(0);
     expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
@@ -49,7 +49,7 @@ describe.each(paths)('ledgerhold %s -h', (path) => {
   });
 });
 
-test('help has at most six groups, starts with everyday commands, and leaves out old names', async () => {
+test('help has at most six command groups, starts with everyday commands, and leaves out old names', async () => {
   const { stdout } = await runCli(['--help'], { cwd, env: {} });
   const commands = stdout.slice(stdout.indexOf('Everyday:'), stdout.indexOf('Examples:'));
   expect(commands).toMatch(/^Everyday:\n {2}status /);
@@ -72,7 +72,7 @@ test('a restore test refuses the options that choose a part of a backup', async 
   expect(stderr).toContain('neither --only nor --to');
 });
 
-test('every example belongs to a command', () => {
+test('every example in the help belongs to a command', () => {
   expect(paths).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
 });
 
@@ -81,7 +81,7 @@ describe('choosing the config file', () => {
     [[], { LEDGERHOLD_CONFIG: 'no-variable.yaml' }, 'no-variable.yaml'],
     [['-c', 'no-option.yaml'], { LEDGERHOLD_CONFIG: 'no-variable.yaml' }, 'no-option.yaml'],
     [[], { LEDGERHOLD_CONFIG: '' }, 'ledgerhold.yaml'],
-  ])('with %j and %j is %s', async (args, env, file) => {
+  ])('with the options %j and the environment %j, the config file is %s', async (args, env, file) => {
     const { stderr } = await runCli(['plan', ...args], { cwd: '/no-such-folder', env });
     expect(stderr).toContain(`/no-such-folder/${file}`);
   });
@@ -115,7 +115,7 @@ describe.each(['bash', 'zsh', 'fish'] as const)('completion in %s', (shell) => {
     ['ledgerhold backup --js', ['--json']],
     ['ledgerhold init --protocol be', ['besu']],
     ['ledgerhold completion ', ['bash', 'fish', 'zsh']],
-  ])('of "%s"', async (line, expected) => {
+  ])('shell completion offers the right words for "%s"', async (line, expected) => {
     const { stdout: script } = await runCli(['completion', shell], { cwd });
     // Through `cat`, because fish cannot read a script from the socket that Node gives a child as its input.
     const found = execFileSync('sh', ['-c', `cat | ${shell}`], {

@@ -23,14 +23,14 @@ const verify = (key = 'public-key.pem', depth = '--quick') =>
 describe('a public key', () => {
   const readKey = () => readFileSync(at('public-key.pem'), 'utf8');
 
-  test('is found even as the second key in its file', async () => {
+  test('a public key is found even as the second key in its file', async () => {
     const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     const other = publicKey.export({ type: 'spki', format: 'pem' }).toString();
     writeFileSync(at('keys.pem'), `# old\n${other}\n# new\n${readKey()}`);
     expect((await verify('keys.pem')).exit).toBe(0);
   });
 
-  test('may have a compressed point', async () => {
+  test('a public key may have a compressed point', async () => {
     const point = Buffer.from(readKey().replace(/-----.*/g, ''), 'base64').subarray(-65);
     const compressed = ECDH.convertKey(point, 'prime256v1', undefined, 'hex', 'compressed');
     const der = Buffer.from(`3039301306072a8648ce3d020106082a8648ce3d030107032200${String(compressed)}`, 'hex');
@@ -38,7 +38,7 @@ describe('a public key', () => {
     expect((await verify('short.pem')).exit).toBe(0);
   });
 
-  test('may be a fingerprint in capitals, with colons', async () => {
+  test('a public key may be given as a fingerprint in capitals, with colons', async () => {
     const fingerprint = computeKeyFingerprint(readKey()).toUpperCase();
     expect((await verify(fingerprint)).exit).toBe(0);
     expect((await verify(fingerprint.replace(/(..)(?=.)/g, '$1:'))).exit).toBe(0);
@@ -56,7 +56,7 @@ test.each([
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining(`larger than the limit of ${limit}`) });
 });
 
-test('an endless config is refused', async () => {
+test('a config file that never ends is refused', async () => {
   const result = await runCli(['sets', '--config', '/dev/zero'], { cwd });
   expect(result).toMatchObject({ exit: 2, stderr: expect.stringContaining('FileTooLarge') });
 });
@@ -69,7 +69,7 @@ test.each([
   ['{"config":{"qbft":{"epochLength":"30"}}}', '`config.qbft.epochLength` should be a whole number'],
   ['{"config":{"transitions":[{"block":1},{"block":-1}]}}', '`config.transitions[1].block` should be a whole number'],
   ['{"config":{},"extraData":"0xz"}', '`extraData` should be an even number of hexadecimal digits'],
-])('the refusal of genesis %# names the line or field', async (text, message) => {
+])('the error for invalid genesis file %# names the line or field', async (text, message) => {
   writeFileSync(at('genesis.json'), text);
   const result = await runCli(
     ['verify', '--vault', 'vault', '--public-key', 'public-key.pem', '--genesis', 'genesis.json'],
@@ -122,7 +122,7 @@ describe('damage in a vault is a violation', () => {
     ['names another node', (text: string) => text.replace('"node":"c', '"node":"b')],
     ['is too large', (text: string) => text.padEnd(5 * 2 ** 20)],
     ['is nested too deeply', () => `${'['.repeat(50_000)}${']'.repeat(50_000)}`],
-  ])('a record that %s', async (_, damage) => {
+  ])('verify fails on a record that %s', async (_, damage) => {
     writeFileSync(at(RECORD), damage(readFileSync(at(RECORD), 'utf8')));
     expect(await verify(undefined, '--all')).toMatchObject({ exit: 1, stdout: expect.stringMatching(/^FAILED: /) });
   });
@@ -132,12 +132,12 @@ describe('damage in a vault is a violation', () => {
       cpSync(at(`${DRILLS}/${name}`), at(`${DRILLS}/${name.replace('00000001', '00000002')}`));
   }
 
-  test('a restore test record that is copied to a later number', async () => {
+  test('verify fails on a restore test record that was copied to a later number', async () => {
     copyFirstDrillToSecond();
     expect(await verify()).toMatchObject({ exit: 1, stdout: expect.stringContaining('is a copy of') });
   });
 
-  test('an earlier restore test record that is removed', async () => {
+  test('verify fails if an earlier restore test record was removed', async () => {
     copyFirstDrillToSecond();
     rmSync(at(`${DRILLS}/00000001.json`));
     const { exit, stdout } = await verify();

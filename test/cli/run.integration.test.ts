@@ -84,7 +84,7 @@ describe('the command line', () => {
 });
 
 describe('init', () => {
-  test('writes a config that is valid, and never overwrites it', async () => {
+  test('init writes a config that is valid, and never overwrites it', async () => {
     expect(await runCli(['init', '--config', 'new.yaml'], { cwd })).toMatchObject({ exit: 0 });
     const written = await readFile(join(cwd, 'new.yaml'), 'utf8');
     expect(parseConfig('new.yaml', written).nodes).toMatchObject([{ protocol: 'splice' }]);

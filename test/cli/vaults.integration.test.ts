@@ -23,10 +23,12 @@ describe('the address of a vault', () => {
       's3://bucket/a?endpoint=http://127.0.0.1:7070',
       { s3: { bucket: 'bucket', prefix: 'a', endpoint: 'http://127.0.0.1:7070', pathStyle: true } },
     ],
-  ])('%s', (text, location) => expect(parseVaultLocation(text, '/work-dir')).toEqual(location));
+  ])('the vault address %s is parsed', (text, location) =>
+    expect(parseVaultLocation(text, '/work-dir')).toEqual(location),
+  );
 
   test.each(['http://bucket/x', 's3://', 's3:/bucket/x', 's3:bucket', 'file://host/x', 'azure://account'])(
-    '%s is refused',
+    'the vault address %s is refused',
     (text) => {
       expect(() => parseVaultLocation(text, '/work-dir')).toThrow(UsageError);
     },
@@ -62,7 +64,7 @@ test.each(['nas', 'nas/vault'])(
 );
 
 describeWithMount('a vault on a disk of its own', () => {
-  test('does not create a new vault under an unmounted mount point, unless asked to', async () => {
+  test('no new vault is created under an unmounted mount point, unless requested', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, { path: (path) => resolve(folder, path) });
     try {
@@ -80,7 +82,7 @@ describeWithMount('a vault on a disk of its own', () => {
     }
   });
 
-  test('a new vault is created if the same disk is empty', async () => {
+  test('a vault is created again if it was deleted from a disk that is still mounted', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, { path: (path) => resolve(folder, path) });
     try {

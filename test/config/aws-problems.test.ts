@@ -60,7 +60,7 @@ test.each([
   ['a private chain with vpc', chain('http://172.20.0.5:8545', { vpc }), []],
   ['a chain at a public address', chain('http://172.32.0.5:8545'), []],
   ['a chain that `serve` backs up', chain({ env: 'RPC' }), []],
-])('%s', (_, node, expected) => {
+])('the AWS config check finds exactly the expected problems for %s', (_, node, expected) => {
   expect(summarize(parse([node]))).toEqual(expected);
 });
 
@@ -85,14 +85,14 @@ describe('copies in the second vault', () => {
   const other = { account: '222222222222', region: 'eu-west-1' };
   const keep = { keepLast: 12, daily: 14, weekly: 4 };
 
-  test('are limited by their own retention, and counted against their own quota', () => {
+  test('snapshot copies are limited by their own retention, and count against their own quota', () => {
     expect(computeCopyBudgets(withSecond(other, keep))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
     expect(findAwsProblems(withSecond(other, { keepLast: 60 }))).toMatchObject([
       { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
     ]);
   });
 
-  test('without a retention they would fill the quota, and the warning proposes one', () => {
+  test('snapshot copies without a retention get a warning that they would fill the quota', () => {
     expect(findAwsProblems(withSecond(other))).toMatchObject([
       {
         message: expect.stringMatching(/^from day 9 on/),
@@ -101,7 +101,7 @@ describe('copies in the second vault', () => {
     ]);
   });
 
-  test('share the quota with the originals in the same account and Region', () => {
+  test('snapshot copies share the quota with the originals in the same account and Region', () => {
     expect(computeCopyBudgets(withSecond(aws, keep))).toMatchObject([{ most: 54, limit: 46 }]);
     expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
   });
@@ -121,7 +121,7 @@ describe('subnets in another order', () => {
     return { stacks, problems: summarize(config, { isDeploying: true }) };
   };
 
-  test('reordered subnets move no node, and `cdk` warns if they were deployed separately', () => {
+  test('reordering subnets moves no node to another stack, and `cdk` warns if they were deployed separately', () => {
     expect(group(vpc)).toEqual({ stacks: [['a', 'b']], problems: [] });
     expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
   });

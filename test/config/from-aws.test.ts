@@ -26,7 +26,7 @@ nodes:
 }
 
 describe('runs of a node', () => {
-  test('run on AWS if the node is deployed and fully reachable from there', () => {
+  test('backups run on AWS if the node is deployed and fully reachable from there', () => {
     expect(onAws()).toBe(true);
   });
 
@@ -35,7 +35,7 @@ describe('runs of a node', () => {
     ['a database is reached by its address', { app: '{ postgres: { url: { env: URL } } }' }],
     ['the secret of its identities is on this machine', { secret: '{ env: SECRET }' }],
     ['its identities are not served over HTTPS', { url: 'http://localhost:5003' }],
-  ])('run locally if %s', (_, changes) => {
+  ])('backups run locally if %s', (_, changes) => {
     expect(onAws(changes)).toBe(false);
   });
 });

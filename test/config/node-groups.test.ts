@@ -28,7 +28,7 @@ const named = (nodes: readonly object[]) =>
   groupNodesIntoStacks(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
 
 describe('grouping nodes into stacks', () => {
-  test('a small network has one group', () => {
+  test('a small network is deployed as one group of nodes', () => {
     expect(named([node('a'), node('b')])).toEqual([['a', 'b']]);
   });
 
@@ -42,7 +42,7 @@ describe('grouping nodes into stacks', () => {
     ]);
   });
 
-  test('fit the limits of a Lambda and a stack, and do not change when a node is appended', () => {
+  test('node groups fit the limits of a Lambda and a stack, and do not change when a node is appended', () => {
     const nodes = Array.from({ length: 1000 }, (_, n) =>
       node(`node-${n}`, n % 7 === 0 ? vpc('1') : undefined, (n % 30) + 1),
     );

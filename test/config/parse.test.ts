@@ -26,18 +26,18 @@ function problemsOf(text: string): readonly Problem[] {
 const lineOf = (text: string, words: string): number => text.split('\n').findIndex((line) => line.includes(words)) + 1;
 
 describe('parseConfig', () => {
-  test.each(['splice-validator', 'canton-synchronizer'])('accepts the example %s', (name) => {
+  test.each(['splice-validator', 'canton-synchronizer'])('the config parser accepts the example %s', (name) => {
     expect(parseConfig('ledgerhold.yaml', example(name)).nodes).toHaveLength(1);
   });
 
-  test('reads durations as seconds and rates as bytes, and fills in defaults', () => {
+  test('the config parser reads durations as seconds and rates as bytes, and fills in defaults', () => {
     const text = changed(splice, 'every: 4 hours', 'every: 90 minutes\n    rateLimit: 20 MiB/s');
     const { nodes, timeZone } = parseConfig('ledgerhold.yaml', text);
     expect(nodes[0]).toMatchObject({ every: 5400, rateLimit: 20 * 2 ** 20, maxSpread: 21_600, enabled: true });
     expect(timeZone).toBe('UTC');
   });
 
-  test('accepts settings for the nodes and members of later versions', () => {
+  test('the config parser accepts settings for the nodes and members of later versions', () => {
     const text = `
 network: acme-prod
 vault: { s3: { bucket: acme-backups, prefix: ledgers, region: eu-central-1, account: '111111111111' } }
@@ -103,7 +103,7 @@ describe('a config that is not valid', () => {
     test.each([
       ['an account', '{ bucket: second, region: eu-west-1 }'],
       ['a Region', "{ bucket: second, account: '222222222222' }"],
-    ])('needs %s, since it is deployed there', (what, s3) => {
+    ])('a second vault in S3 needs %s when it is deployed on AWS', (what, s3) => {
       const problems = problemsOf(withSecond(s3));
       expect(problems).toMatchObject([{ path: 'secondVault.s3' }]);
       expect(problems[0]?.message).toContain(
@@ -111,11 +111,11 @@ describe('a config that is not valid', () => {
       );
     });
 
-    test('needs both settings, and reports both at once', () => {
+    test('both missing settings of a second vault in S3 are reported at once', () => {
       expect(problemsOf(withSecond('{ bucket: second }'))).toHaveLength(2);
     });
 
-    test('is accepted with both settings, and without them on another service or with no deployment', () => {
+    test('a second vault needs the AWS settings only when it is on AWS and deployed', () => {
       for (const text of [
         withSecond("{ bucket: second, region: eu-west-1, account: '222222222222' }"),
         withSecond('{ bucket: second, endpoint: https://s3.example.com }'),
@@ -135,21 +135,21 @@ describe('a config that is not valid', () => {
     ]);
   });
 
-  test('points at the column of the value', () => {
+  test('a config error points at the column of the value', () => {
     const text = changed(splice, 'every: 4 hours', 'every: soon');
     const [problem] = problemsOf(text);
     expect(problem).toMatchObject({ column: 12, value: '"soon"' });
   });
 
   test.each(['30 seconds', '60 days'])(
-    'refuses a limit that lets dumps start %s apart, as a run would',
+    'the config rejects a limit that lets dumps start %s apart, as a run would',
     (maxSpread) => {
       const [problem] = problemsOf(changed(splice, 'every: 4 hours', `maxSpread: ${maxSpread}`));
       expect(problem).toMatchObject({ path: 'nodes[0].maxSpread', message: 'write a time from 1 minute to 2 days' });
     },
   );
 
-  test('says which required part is missing', () => {
+  test('a config error says which required section is missing', () => {
     const text = splice.replace(/ {6}participant:\n(?: {8}.*\n)+/, '');
     expect(
       problemsOf(text)
@@ -158,13 +158,13 @@ describe('a config that is not valid', () => {
     ).toContain('no component is the participant');
   });
 
-  test('is refused when two components point to the same database', () => {
+  test('a config is refused when two components point to the same database', () => {
     const [problem] = problemsOf(changed(splice, 'localhost/participant', 'localhost/validator'));
     expect(problem).toMatchObject({ path: 'nodes[0].components.participant' });
     expect(problem?.message).toContain('the same database');
   });
 
-  test('is refused when two nodes have the same name', () => {
+  test('a config is refused when two nodes have the same name', () => {
     const node = splice.slice(splice.indexOf('  - name: validator-1'), splice.indexOf('# Kept:'));
     const [problem] = problemsOf(changed(splice, '# Kept:', `${node}\n# Kept:`));
     expect(problem).toMatchObject({ path: 'nodes[1].name', message: 'another node has this name' });
@@ -187,12 +187,15 @@ describe('a config that is not valid', () => {
     expect(JSON.stringify(problems)).not.toContain('hunter2-sentinel');
   });
 
-  test.each(['localhost:PORT/validator', 'local host/validator'])('%s is no address, and has no password', (place) => {
-    const problems = problemsOf(changed(splice, 'localhost/validator', place));
-    expect(problems.map(({ message }) => message)).toEqual([
-      expect.stringContaining('write postgres://user@host:port'),
-    ]);
-  });
+  test.each(['localhost:PORT/validator', 'local host/validator'])(
+    '%s is rejected as an address, and the error shows no password',
+    (place) => {
+      const problems = problemsOf(changed(splice, 'localhost/validator', place));
+      expect(problems.map(({ message }) => message)).toEqual([
+        expect.stringContaining('write postgres://user@host:port'),
+      ]);
+    },
+  );
 
   test.each([
     ['no YAML', 'nodes: [1\nb: }'],

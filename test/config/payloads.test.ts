@@ -60,7 +60,7 @@ describe('the payloads beside a chain', () => {
       },
       'this name is used for the backups',
     ],
-  ])('are refused with %s', (_, given, message) => {
+  ])('a config for private payloads is refused with %s', (_, given, message) => {
     expect(() => config(given)).toThrow(ConfigInvalid);
     expect(() => config(given)).toThrow(message);
   });

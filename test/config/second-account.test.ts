@@ -21,7 +21,7 @@ const createConfig = (account: string, region: string) =>
     ],
   });
 
-test('a config for the second account names no key of the first', () => {
+test('the recovery config for the second AWS account names no key of the first', () => {
   expect(moveToSecondAccount(createConfig('222222222222', 'eu-central-1'))).toEqual({
     aws: { account: '222222222222', region: 'eu-central-1' },
     signing: { kms: 'arn:aws:kms:eu-central-1:222222222222:alias/ledgerhold-acme_Signing' },
@@ -33,11 +33,11 @@ test('in another Region of the same account, roles get that Region in their name
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-west-1'))?.aws.regionInNames).toBe(true);
 });
 
-test('a second vault beside the first moves nothing', () => {
+test('no recovery config is made if the second vault is in the same account and Region', () => {
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-central-1'))).toBeUndefined();
 });
 
-test('secrets and VPCs are listed as values to replace', () => {
+test('a recovery config lists secrets and VPCs as values to replace', () => {
   expect(listRegionalValues(createConfig('222222222222', 'eu-west-1'))).toEqual([
     'nodes[0].components.participant.postgres.url',
     'nodes[0].vpc',

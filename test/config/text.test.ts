@@ -42,11 +42,11 @@ describe('a config is read as', () => {
     ['UTF-16, big endian, with a mark', utf16(`\ufeff${text}`, true)],
     ['Windows ends its lines', Buffer.from(text.replaceAll('\n', '\r\n'))],
     ['an old Macintosh ends its lines', Buffer.from(text.replaceAll('\n', '\r'))],
-  ])('%s', (_what, bytes) => {
+  ])('a config file is read as %s', (_what, bytes) => {
     expect(parseConfig('a.yaml', decodeText(bytes))).toEqual(right);
   });
 
-  test.each(['\u00a0', '\u2003', '\u202f', '\u3000'])('its spaces are %j', (space) => {
+  test.each(['\u00a0', '\u2003', '\u202f', '\u3000'])('a config is read correctly if its spaces are %j', (space) => {
     expect(parseConfig('a.yaml', text.replaceAll('  ', `${space} `).replace('network: ', `network:${space}`))).toEqual(
       right,
     );
@@ -54,21 +54,21 @@ describe('a config is read as', () => {
 });
 
 describe('one problem is reported, with its position and a fix, for', () => {
-  test('a typographic quote', () => {
+  test('a typographic quote in the config is reported with its position and a fix', () => {
     expect(problemsOf(text.replace('acme', '“acme”'))).toMatchObject([
       { line: 2, column: 10, message: expect.stringMatching(/typographic quote.*write "/) },
     ]);
     expect(problemsOf(text.replace('acme', 'acme # “ours”'))).toEqual([]);
   });
 
-  test('one value where a list should be', () => {
+  test('a single value in place of a list is reported with its position and a fix', () => {
     const age = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
     expect(problemsOf(text.replace('none', `{ recipients: ${age} }`))).toMatchObject([
       { line: 5, path: 'encryption.recipients', message: 'should be a list' },
     ]);
   });
 
-  test('lines that tabs indent', () => {
+  test('tab-indented config lines are reported with their position and a fix', () => {
     expect(problemsOf(text.replaceAll(/^ {2}/gm, '\t'))).toMatchObject([
       { line: 4, column: 1, message: expect.stringMatching(/tab.*use spaces/) },
     ]);

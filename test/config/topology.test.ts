@@ -26,7 +26,7 @@ function problemsOf(components: string, more?: string): string[] {
 
 const at = 'nodes[0].components';
 
-test('a topology mixes instances, clusters and dumps', () => {
+test('one config can mix RDS instances, clusters and dumps', () => {
   const mixed = `app: { reads: p-1, rds: apps }, p-1: { role: participant, rdsCluster: aurora }, p-2: { role: participant, rds: p },
     s-1: { role: sequencer, rds: s-1 }, s-2: { role: sequencer, postgres: { url: "postgres://c@db/s" } }`;
   expect(problemsOf(mixed)).toEqual([]);
@@ -92,7 +92,7 @@ describe('a node whose writers are stopped', () => {
   const quiesce = 'quiesce: { stop: stop-all, start: start-all }, ';
   const db = 'rds: db, positions: { url: "postgres://reader@db/name" }';
 
-  test('may keep databases on one instance even if another instance comes between them in the order', () => {
+  test('with `quiesce`, databases may share an instance even if another instance is ordered between them', () => {
     const shared = `participant: { ${db} }, mediator: { ${db} }, sequencer: { ${db} }`;
     expect(problemsOf(shared)).toEqual([]);
     const components = shared.replace('mediator: { rds: db', 'mediator: { rds: other');

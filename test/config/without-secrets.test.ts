@@ -37,13 +37,13 @@ test.each([
   'docker exec -i splice-validator-postgres-splice-1',
   'docker exec -u 999:999 -i db',
   'ssh -p 22 -o StrictHostKeyChecking=yes db',
-])('a config with `%s` keeps its meaning, and loses its comments', (via) => {
+])('removing secrets from a config with `%s` keeps its settings, and drops its comments', (via) => {
   const { text, omitted } = removeSecrets(createConfig(via));
   expect(parseConfig('a', text)).toEqual(parseConfig('a', createConfig(via)));
   expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
 });
 
-test('receivers stay only if their address is a reference to a secret', () => {
+test('the stored config keeps an alarm receiver only if its address refers to a secret', () => {
   const notify = `notify:
   slack: { url: 'https://chat.example.org/hunter2' }
   deadMansSwitch: { url: 'https://ping.example.org/hunter2' }

@@ -6,16 +6,16 @@ const parse = (text: string) => parseWithSourceMap('ledgerhold.yaml', text);
 const nest = (depth: number, inner = '1') => `${'['.repeat(depth)}${inner}${']'.repeat(depth)}`;
 
 describe('the YAML of a config', () => {
-  test('may use one alias for 120 members', () => {
+  test('the config’s YAML may use one alias for 120 members', () => {
     const { root } = parse(`members:\n  - region: &r eu-west-1\n${'  - region: *r\n'.repeat(119)}`);
     expect(root).toEqual({ members: Array(120).fill({ region: 'eu-west-1' }) });
   });
 
-  test('may merge a mapping into another', () => {
+  test('the config’s YAML may merge a mapping into another', () => {
     expect(parse('a: &a { x: 1, y: 2 }\nb: { <<: *a, y: 3 }').getValue(['b'])).toEqual({ x: 1, y: 3 });
   });
 
-  test('may be nested up to the limit, and may end with an empty document', () => {
+  test('the config’s YAML may be nested up to the limit, and may end with an empty document', () => {
     expect(parse(nest(MAX_CONFIG_DEPTH)).syntax).toEqual([]);
     expect(parse('---\na: 1\n---\n').root).toEqual({ a: 1 });
   });
@@ -32,7 +32,7 @@ describe('the YAML of a config', () => {
     ['a merge of a number', 'a: 1\nb: { <<: 3 }', 2, '<< takes'],
     ['a repeated key', 'a: 1\nb: 2\na: 3', 3, 'must be unique'],
     ['two documents', 'a: 1\n---\nb: 2', 2, 'a second document'],
-  ])('is refused with its line: %s', (_, text, line, message) => {
+  ])('invalid YAML is refused with its line: %s', (_, text, line, message) => {
     expect(parse(text).syntax).toMatchObject([{ line, message: expect.stringContaining(message) }]);
   });
 });

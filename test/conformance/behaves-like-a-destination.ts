@@ -65,7 +65,7 @@ export function behavesLikeADestination(
     if (!copies) testFailedPuts(the);
     if (readsBack) testReadBack(the);
     else testReadDenied(the);
-    test('a check can be repeated, and finds no problem', async () => {
+    test('a destination check can be repeated, and finds no problem', async () => {
       expect(await the().destination.check()).toEqual([]);
       expect(await the().destination.check()).toEqual([]);
     });
@@ -93,7 +93,7 @@ function testPuts(the: () => DestinationUnderTest): void {
     expect(await the().held('put/document')).toEqual(bytes);
   });
 
-  test('concurrent objects do not mix', async () => {
+  test('objects that are written concurrently do not get mixed up', async () => {
     const bodies = Array.from({ length: 12 }, (_, n) => Buffer.concat([toBytes(`${n}`), generateNoise(70_000)]));
     await Promise.all(bodies.map((body, n) => put(the(), `side/${n}`, body)));
     for (const [n, body] of bodies.entries()) expect((await the().held(`side/${n}`))?.equals(body)).toBe(true);
@@ -205,7 +205,7 @@ function testReadBack(the: () => DestinationUnderTest): void {
 }
 
 function testReadDenied(the: () => DestinationUnderTest): void {
-  test('an unreadable object is undefined like a missing one, and not an error', async () => {
+  test('reading a forbidden object returns undefined, like a missing one', async () => {
     await put(the(), 'read/closed', toBytes('closed'));
     expect(await the().destination.read?.('read/closed', never)).toBeUndefined();
     expect(await the().destination.read?.('read/absent', never)).toBeUndefined();

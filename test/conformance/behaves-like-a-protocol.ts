@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('the order, invariants and identities use only declared roles', () => {
+    test('a protocol’s order, invariants and identities use only declared roles', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -26,7 +26,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const role of named) expect(declared).toContain(role);
     });
 
-    test('the order has no cycle, and backs up the lower side of every invariant first', () => {
+    test('a protocol’s backup order has no cycle, and puts each reader before its source', () => {
       const plan = sortIntoWaves(
         declared.map((role) => ({ component: role, role })),
         protocol,
@@ -41,7 +41,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(new Set(questions).size).toBe(questions.length);
     });
 
-    test('describes the maximum backup age, what a restore loses and the steps after it', () => {
+    test('a protocol describes the maximum backup age, what a restore loses and the steps after it', () => {
       const { maxAgeDays, maxAgeReason, loses, after } = protocol.restore;
       expect(maxAgeDays).toBeGreaterThan(0);
       expect(protocol.everyHours).toBeGreaterThan(0);
@@ -69,7 +69,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     // A ledger may have no databases at all.
     if (sampled.length === 0) return;
 
-    test.each(sampled)('a good %s database gives every counter that an invariant compares', (role, facts) => {
+    test.each(sampled)('a valid %s database yields every counter that the consistency rules compare', (role, facts) => {
       const reading = protocol.positions.read(role, facts);
       expect(reading).toMatchObject({ status: 'known', role });
       const has = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];

@@ -108,12 +108,15 @@ function testWriteOnce(the: () => Vault): void {
     expect(await the().get('stream/frugal')).toEqual(Buffer.from('firstafter'));
   });
 
-  test.each([10, 12_000_000])('a stream of %i bytes to a taken key is KeyTaken and changes nothing', async (size) => {
-    const key = `stream/taken-${size}`;
-    await the().putOnce(key, toBytes('first'));
-    await expect(the().writeOnce(key, streamChunks(generateNoise(size)))).rejects.toBeInstanceOf(KeyTaken);
-    expect(await the().get(key)).toEqual(Buffer.from('first'));
-  });
+  test.each([10, 12_000_000])(
+    'streaming %i bytes to an existing key fails with KeyTaken, and changes nothing',
+    async (size) => {
+      const key = `stream/taken-${size}`;
+      await the().putOnce(key, toBytes('first'));
+      await expect(the().writeOnce(key, streamChunks(generateNoise(size)))).rejects.toBeInstanceOf(KeyTaken);
+      expect(await the().get(key)).toEqual(Buffer.from('first'));
+    },
+  );
 
   test('exactly one of several concurrent streams to a key wins, and its bytes are stored', async () => {
     const bodies = Array.from({ length: 4 }, (_, index) =>
@@ -288,7 +291,7 @@ function testListing(the: () => Vault): void {
     expect(everything).toEqual(expect.arrayContaining(['list/a-b', 'list/z']));
   });
 
-  test('a listing goes on strictly after any key, stored or not', async () => {
+  test('a listing resumes strictly after the given key, whether it exists or not', async () => {
     for (const name of ordered) await the().putOnce(`after/${name}`, toBytes(name));
     for (const after of [...ordered, 'a', 'a/', 'a/b/c', 'a/b.c/', 'b', 'zz']) {
       const rest = ordered.filter((name) => name > after).map((name) => `after/${name}`);
@@ -298,7 +301,7 @@ function testListing(the: () => Vault): void {
     expect(await collectKeys(the().list('after/', ''))).toHaveLength(ordered.length);
   });
 
-  test('a prefix is the beginning of keys, not a folder', async () => {
+  test('a listing prefix matches the start of keys, not only whole folders', async () => {
     for (const name of ['no/1', 'node/1', 'node/2', 'node-1', 'nod'])
       await the().putOnce(`prefix/${name}`, toBytes(name));
     expect(await collectKeys(the().list('prefix/node'))).toEqual(['prefix/node-1', 'prefix/node/1', 'prefix/node/2']);
@@ -329,15 +332,18 @@ function testKeyValidation(the: () => Vault): void {
   const long = 'x'.repeat(256);
   const bad = ['', '/a', 'a/', 'a//b', '.', '..', '../a', 'a/../b', 'a/./b', 'a\\b', 'a\nb', 'a\0b', 'é', 'a\x7fb'];
 
-  test.each([...bad, `a/${long}`, 'a/b'.repeat(400), '.ledgerhold-tmp/x'])('%j is an InvalidKey', async (key) => {
-    await expect(the().putOnce(key, toBytes('x'))).rejects.toBeInstanceOf(InvalidKey);
-    await expect(the().writeOnce(key, streamChunks(toBytes('x')))).rejects.toBeInstanceOf(InvalidKey);
-    await expect(the().get(key)).rejects.toBeInstanceOf(InvalidKey);
-    await expect(the().stat(key)).rejects.toBeInstanceOf(InvalidKey);
-    await expect(collectBytes(the().read(key))).rejects.toBeInstanceOf(InvalidKey);
-  });
+  test.each([...bad, `a/${long}`, 'a/b'.repeat(400), '.ledgerhold-tmp/x'])(
+    'the key %j is rejected as InvalidKey',
+    async (key) => {
+      await expect(the().putOnce(key, toBytes('x'))).rejects.toBeInstanceOf(InvalidKey);
+      await expect(the().writeOnce(key, streamChunks(toBytes('x')))).rejects.toBeInstanceOf(InvalidKey);
+      await expect(the().get(key)).rejects.toBeInstanceOf(InvalidKey);
+      await expect(the().stat(key)).rejects.toBeInstanceOf(InvalidKey);
+      await expect(collectBytes(the().read(key))).rejects.toBeInstanceOf(InvalidKey);
+    },
+  );
 
-  test.each(['/', '../', 'a//', 'a\\', 'a/../'])('no key starts with %j: an InvalidKey', async (prefix) => {
+  test.each(['/', '../', 'a//', 'a\\', 'a/../'])('the prefix %j is rejected as InvalidKey', async (prefix) => {
     await expect(collectKeys(the().list(prefix))).rejects.toBeInstanceOf(InvalidKey);
   });
 

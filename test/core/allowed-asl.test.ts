@@ -82,7 +82,7 @@ describe('a definition is refused', () => {
     ['with a state that nobody reaches', ({ States }) => (States.Lonely = { Type: 'Succeed' })],
     ['with a state that neither ends nor goes on', ({ poll }) => delete poll.Next],
     ['with a state that both ends and goes on', ({ poll }) => (poll.End = true)],
-  ])('%s', (_, spoil) => {
+  ])('a workflow definition is refused: %s', (_, spoil) => {
     const its = parts();
     spoil(its);
     expect(() => parseAllowedMachine(its.definition)).toThrow(expect.objectContaining({ name: 'DefinitionRefused' }));

@@ -10,7 +10,7 @@ describe('the calendar of retention', () => {
     // Weeks belong to the year of their Thursday.
     ['UTC', '2027-01-03T12:00:00.000Z', '2027-01-03', '2026-W53'],
     ['UTC', '2024-12-30T12:00:00.000Z', '2024-12-30', '2025-W01'],
-  ])('in %s %s is of the day %s and the week %s', (zone, instant, day, week) => {
+  ])('in the time zone %s, %s falls on the day %s and in the week %s', (zone, instant, day, week) => {
     const { formatDay, formatWeek } = createCalendar(zone);
     expect([formatDay(instant), formatWeek(instant)]).toEqual([day, week]);
   });

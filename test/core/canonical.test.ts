@@ -2,11 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { serializeCanonicalJson, toCanonicalBytes } from '../../src/core/canonical.ts';
 
 describe('toCanonicalBytes', () => {
-  test('sorts keys and leaves no white space', () => {
+  test('canonical JSON sorts keys and leaves no white space', () => {
     expect(Buffer.from(toCanonicalBytes({ b: [1, 'é'], a: null })).toString()).toBe('{"a":null,"b":[1,"é"]}');
   });
 
-  test('refuses values that JSON cannot represent', () => {
+  test('canonical JSON refuses values that JSON cannot represent', () => {
     expect(() => toCanonicalBytes(undefined)).toThrow(TypeError);
   });
 });
@@ -28,7 +28,7 @@ describe('canonicalText', () => {
     ['{"a":"\\u0061"}', false],
     ['{"a":"\\ud800"}', false],
     ['{"\\ud800":1}', false],
-  ])('%s is canonical: %s', (text, expected) => {
+  ])('whether %s is canonical JSON: %s', (text, expected) => {
     expect(serializeCanonicalJson(JSON.parse(text)) === text).toBe(expected);
   });
 });

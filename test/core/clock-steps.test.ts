@@ -18,7 +18,7 @@ const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000);
 const FUTURE = inDays(365);
 
 describe('after the clock was a year ahead', () => {
-  test('a lease is taken over, or renewed by its holder', () => {
+  test('after the clock was a year ahead, a lease can still be taken over or renewed', () => {
     const lease = {
       state: 'held',
       fence: 1,
@@ -29,12 +29,12 @@ describe('after the clock was a year ahead', () => {
     expect(needsRenewal(lease, NOW)).toBe(true);
   });
 
-  test('a chain that was enabled meanwhile is due', () => {
+  test('a chain that was enabled while the clock was a year ahead is due for a backup', () => {
     const settings = { enabled: true, timesADay: 4, since: FUTURE.toISOString() } as const;
     expect(findLatestDueSlot(settings, 'UTC', NOW)).toEqual(new Date('2026-11-21T06:00:00Z'));
   });
 
-  test('read-back continues with today’s date', () => {
+  test('after the clock was a year ahead, the re-reading of backups continues with today’s date', () => {
     const newest = { day: toEpochDay(FUTURE), whole: true, at: FUTURE.toISOString() } as ReadBack;
     expect(isReadBackDue(newest, NOW)).toBe(true);
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
@@ -48,7 +48,7 @@ describe('after the clock was a year ahead', () => {
     expect(verifyReadBackFollowsPrevious('key', on(inDays(-1)), on(NOW))).toMatchObject([{ code: 'READ_BACK_WRONG' }]);
   });
 
-  test('a delivery is retried, but still waits for the longest normal backoff', () => {
+  test('after the clock was a year ahead, a delivery is retried within the longest normal backoff', () => {
     expect(isRetryDue(scheduleNextRetry(null, FUTURE), NOW)).toBe(true);
     const longest = scheduleNextRetry({ ...scheduleNextRetry(null, NOW), failures: 20 }, NOW);
     expect(isRetryDue(longest, NOW)).toBe(false);
@@ -65,17 +65,17 @@ describe('retention of backups made on these days', () => {
     return decideRetention(sets, policy, now, { inUse: new Map() }).flatMap(({ set, keep }) => (keep ? [set.day] : []));
   };
 
-  test('deletes no daily backup for a week after the clock jumps forward, and then resumes', () => {
+  test('retention deletes no daily backup for a week after the clock jumps forward, and then resumes', () => {
     expect(listKeptDays([-3, -2, -1, 0, 365], FUTURE)).toEqual([365, 0, -1, -2]);
     expect(listKeptDays([-2, -1, 0, 365, 370, 371, 372], inDays(372))).toEqual([372, 371, 370, 365, 0, -1, -2]);
     expect(listKeptDays([-2, -1, 0, 365, 371, 372, 373], inDays(373))).toEqual([373, 372, 371]);
   });
 
-  test('does not count those from the future', () => {
+  test('retention does not count backups that are dated in the future', () => {
     expect(listKeptDays([-3, -2, -1, 365, 366, 0], NOW)).toEqual([0, 366, 365, -1, -2]);
   });
 
-  test('keeps all real backups while the clock is behind', () => {
+  test('retention keeps all real backups while the clock is behind', () => {
     expect(listKeptDays([-3, -2, -1, 0, -900], inDays(-900))).toEqual([-900, 0, -1, -2, -3]);
   });
 });

@@ -57,7 +57,7 @@ describe('a schedule as a cron expression', () => {
     expect(() => toCron(everySeconds)).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 
-  test('runs a chain one to four times a day, from midnight on', () => {
+  test('a chain’s cron schedule runs one to four times a day, starting at midnight', () => {
     expect(([1, 2, 3, 4] as const).map((times) => toCron(DAY / times).hour)).toEqual([
       '0',
       '0,12',
@@ -86,7 +86,7 @@ describe('a schedule’s most recent start time', () => {
     ['Europe/Zurich', '2026-10-24T22:00Z', ['24T22', '25T03', '25T07', '25T11', '25T15', '25T19', '25T23']],
     ['America/New_York', '2026-03-08T05:00Z', ['08T05', '08T08', '08T12', '08T16', '08T20', '09T00', '09T04']],
     ['America/New_York', '2026-11-01T04:00Z', ['01T04', '01T09', '01T13', '01T17', '01T21', '02T01', '02T05']],
-  ])('follows wall-clock time across a clock change: %s, %s', (zone, from, expected) => {
+  ])('a schedule follows wall-clock time across a clock change: %s, %s', (zone, from, expected) => {
     const to = new Date(Date.parse(from) + 25.5 * 3_600_000).toISOString();
     expect(starts(4 * HOUR, zone, from, to).map((at) => at.slice(8))).toEqual(expected.map((at) => `${at}:00`));
   });
@@ -94,7 +94,7 @@ describe('a schedule’s most recent start time', () => {
   test.each([
     ['Europe/Zurich', '2026-03-28T23:00Z', '2026-10-24T22:00Z', '2026-10-25T00:00'],
     ['America/New_York', '2026-03-08T05:00Z', '2026-11-01T04:00Z', '2026-11-01T05:00'],
-  ])('skips an hour that %s skips, and uses the first of a repeated hour', (zone, spring, autumn, first) => {
+  ])('a schedule skips an hour that %s skips, and uses the first of a repeated hour', (zone, spring, autumn, first) => {
     const dayFrom = (from: string, hours: number) =>
       starts(HOUR, zone, from, new Date(Date.parse(from) + hours * 3_600_000).toISOString());
     expect(dayFrom(spring, 23)).toHaveLength(23);
@@ -104,7 +104,7 @@ describe('a schedule’s most recent start time', () => {
     expect([longer.includes(first), longer.includes(second)]).toEqual([true, false]);
   });
 
-  test('falls on the day before if the clocks skip midnight, and on Monday for a weekly schedule', () => {
+  test('the last scheduled time is on the day before if the clocks skip midnight, and on Monday if weekly', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe(
       '2022-03-25T22:00:00.000Z',
@@ -113,7 +113,7 @@ describe('a schedule’s most recent start time', () => {
     expect(week.toISOString()).toBe('2026-11-22T23:00:00.000Z');
   });
 
-  test('matches the local schedule on every day without a clock change, for all periods, zones and times', () => {
+  test('the cron schedule matches the local one on days without a clock change, for all periods, zones and times', () => {
     const zone = fc.constantFrom('UTC', 'Europe/Zurich', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Kathmandu');
     const at = fc.integer({ min: Date.UTC(2012, 0), max: Date.UTC(2040, 0) });
     fc.assert(

@@ -48,7 +48,7 @@ test('the last backup for each earlier encryption key stays until a later one wa
   expect(listRefused(backups, [tryKey('a', true), tryKey('b', true)])).toEqual([6]);
 });
 
-test('a damaged backup may be deleted only if a newer one is intact, and no other vault may have it', () => {
+test('a damaged backup may be deleted only if a newer one is intact and no other vault might have a copy', () => {
   const elsewhere = [
     { ...damaged, isWholeElsewhere: true },
     { ...damaged, isWholeElsewhere: 'unknown' },

@@ -141,7 +141,7 @@ describe('deployed names never collide', () => {
 describe('a grant over the snapshots', () => {
   const order = { component: ComponentName.parse('b'), slot: Slot.parse('s'), fence: Fence.parse(1) };
 
-  test('a grant for one network’s or node’s snapshots covers no other’s', () => {
+  test('an IAM grant for one network’s or node’s snapshots covers no other’s', () => {
     fc.assert(
       fc.property(pair, pair, ([ofNetwork, ofNode], [otherNetwork, otherNode]) => {
         const theirs = buildSnapshotId({ network: otherNetwork, node: otherNode, ...order }, sha256);
@@ -153,7 +153,7 @@ describe('a grant over the snapshots', () => {
     );
   });
 
-  test('a grant for one network’s copies covers no other’s', () => {
+  test('an IAM grant for one network’s snapshot copies covers no other’s', () => {
     const digest = fc.constantFrom('2', 'second').map((text) => sha256(new TextEncoder().encode(text)));
     fc.assert(
       fc.property(network, network, digest, (one, other, reference) => {

@@ -9,7 +9,7 @@ const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorO
 ]);
 
 describe('an error that is defined', () => {
-  test('has its name and kind, and takes a message, a remedy and a cause', () => {
+  test('an error from defineError has its name and kind, and takes a message, a remedy and a cause', () => {
     const cause = new Error('below');
     const error = new Plain('it is off', 'Mend it.', { cause });
     expect({ ...error }).toEqual({ name: 'Plain', kind: 'usage', remedy: 'Mend it.' });
@@ -18,7 +18,7 @@ describe('an error that is defined', () => {
     expect(new Plain('a', 'b')).not.toHaveProperty('cause');
   });
 
-  test('builds its message and remedy from its arguments', () => {
+  test('an error from defineError builds its message and remedy from its arguments', () => {
     const cause = new Error('below');
     const error = new OfDisk('/dev/sda', { cause });
     expect(error).toMatchObject({ message: 'the disk /dev/sda is full', remedy: 'Free some of /dev/sda.', cause });

@@ -8,7 +8,7 @@ test.each([
   ['x', undefined],
   ['', undefined],
   ['something else', undefined],
-])('%j is nearest to %j', (word, found) => {
+])('the suggestion for the typo %j is %j', (word, found) => {
   expect(findNearestWord(word, ['identities', 'validator-app', 'participant'])).toBe(found);
 });
 

@@ -25,12 +25,17 @@ describe('an object is locked by its class', () => {
     getTombstoneKey('validator-1', 7),
     getReceiptKey(run, 'participant', 'end'),
     getDrillKey('validator-1', 1),
-  ])('as a record: %s', (key) => expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.recordDays));
+  ])('%s gets the Object Lock period of a record', (key) =>
+    expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.recordDays),
+  );
 
-  test.each(['participant.dump.zst.sealed', 'participant.snapshot.json'])('as an artifact: %s', (name) => {
-    const key = `${getAttemptPrefix(run.node, run.slot, run.fence)}${name}`;
-    expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.artifactDays);
-  });
+  test.each(['participant.dump.zst.sealed', 'participant.snapshot.json'])(
+    '%s gets the Object Lock period of a backup file',
+    (name) => {
+      const key = `${getAttemptPrefix(run.node, run.slot, run.fence)}${name}`;
+      expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.artifactDays);
+    },
+  );
 
   test('coordination objects are not locked', () => {
     expect(getLockDays(getLeaseKey(run.node, run.slot, 1), DEFAULT_LOCK)).toBeUndefined();

@@ -15,7 +15,7 @@ describe('a time that somebody typed', () => {
     ['2026-11-21T08:00', '2026-11-21T07:00:00.000Z'],
     ['2026-07-21T08:00:30', '2026-07-21T06:00:30.000Z'],
     ['2026-11-21', '2026-11-20T23:00:00.000Z'],
-  ])('%s is %s in Zurich', (text, instant) => {
+  ])('the typed time %s is parsed as %s in Zurich', (text, instant) => {
     expect(parseUserTime(text, 'Europe/Zurich')).toEqual({ instant: new Date(instant) });
   });
 

@@ -17,7 +17,7 @@ test.each([
   ['us-iso-east-1', 'aws-iso'],
   ['us-isob-east-1', 'aws-iso-b'],
   ['eu-isoe-west-1', 'aws-iso-e'],
-])('%s is in %s', (region, partition) => {
+])('the Region %s is in the AWS partition %s', (region, partition) => {
   expect(getRegionPartition(region)).toBe(partition);
   expect(parseArnPartition(`arn:${partition}:s3:::a`)).toBe(partition);
   expect(KEY_ARN.exec(`arn:${partition}:kms:${region}:111111111111:key/1-a`)?.groups).toMatchObject({ region });
@@ -32,13 +32,13 @@ const spec = {
 describe('a member of a network in GovCloud', () => {
   const access = { ...spec, bucket: 'bank-a', partition: 'aws-us-gov' };
 
-  test('gets policies without an ARN of another partition', () => {
+  test('a member in GovCloud gets policies without an ARN of another partition', () => {
     const place = { account: '111111111111', region: 'us-gov-west-1' };
     const text = JSON.stringify([buildMemberBucketPolicy(access), buildMemberKeyPolicy(access, place)]);
     expect(new Set(text.match(/arn:[a-z-]+/g))).toEqual(new Set(['arn:aws-us-gov']));
   });
 
-  test('may register buckets there, and nowhere else', () => {
+  test('a member in GovCloud may register buckets only there', () => {
     const claim = { bucket: 'bank-a', account: '111111111111', partition: 'aws-us-gov' };
     expect(validateSubmittedBucket({ ...claim, region: 'us-gov-east-1' })).toEqual([]);
     expect(validateSubmittedBucket({ ...claim, region: 'us-east-1' })).toMatchObject([{ name: 'OUT_OF_REACH' }]);

@@ -14,14 +14,14 @@ function instants(every: number, zone: string, from: string, to: string): string
 }
 
 describe('a schedule', () => {
-  test('restarts at midnight in the time zone', () => {
+  test('the schedule restarts at midnight in the time zone', () => {
     const summer = instants(4 * HOUR, 'Europe/Zurich', '2026-06-30T22:00Z', '2026-07-01T22:00Z');
     expect(summer.map((at) => at.slice(11))).toEqual(['22:00', '02:00', '06:00', '10:00', '14:00', '18:00']);
     const winter = instants(4 * HOUR, 'Europe/Zurich', '2026-01-01T23:00Z', '2026-01-02T23:00Z');
     expect(winter.map((at) => at.slice(11))).toEqual(['23:00', '03:00', '07:00', '11:00', '15:00', '19:00']);
   });
 
-  test('a period that does not divide the day ends with a shorter interval', () => {
+  test('a schedule whose period does not divide the day ends the day with a shorter interval', () => {
     const day = instants(7 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-02T08:00Z');
     expect(day.map((at) => at.slice(8))).toEqual([
       '01T00:00',
@@ -33,7 +33,7 @@ describe('a schedule', () => {
     ]);
   });
 
-  test('skips a run that would come just before midnight', () => {
+  test('the schedule skips a run that would come just before midnight', () => {
     const day = instants(23 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-03T00:00Z');
     expect(day.map((at) => at.slice(8))).toEqual(['01T00:00', '02T00:00']);
   });
@@ -56,7 +56,7 @@ describe('a schedule', () => {
     expect(new Set(gaps.map((at, n) => Date.parse(`${at}Z`) - Date.parse(`${gaps[n - 1]}Z`)).slice(1)).size).toBe(1);
   });
 
-  test('on a day without midnight, starts at the day’s first instant', () => {
+  test('on a day without midnight, the schedule starts at the day’s first instant', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     const { last } = createSchedule(6 * HOUR, 'Asia/Beirut');
     expect(last(new Date('2022-03-27T01:00Z')).toISOString()).toBe('2022-03-26T22:00:00.000Z');
@@ -96,7 +96,7 @@ describe('a schedule', () => {
 });
 
 describe('a calendar', () => {
-  test('names days and weeks in its time zone', () => {
+  test('the calendar names days and weeks in its time zone', () => {
     const zurich = createCalendar('Europe/Zurich');
     expect(zurich.formatDay('2026-11-21T22:59:59.999Z')).toBe('2026-11-21');
     expect(zurich.formatDay('2026-11-21T23:00:00.000Z')).toBe('2026-11-22');
@@ -109,7 +109,7 @@ describe('a calendar', () => {
     ['2023-01-01', '2022-W52'],
     ['2000-12-31', '2000-W52'],
     ['2021-01-04', '2021-W01'],
-  ])('puts %s into week %s, as ISO 8601 has it', (day, week) => {
+  ])('the calendar puts %s into week %s, as ISO 8601 has it', (day, week) => {
     expect(createCalendar('UTC').formatWeek(`${day}T12:00:00Z`)).toBe(week);
   });
 });

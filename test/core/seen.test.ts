@@ -34,12 +34,12 @@ describe('a member’s repeated verification', () => {
   const before = seen(trail(seals(5)), trail(seals(2), 'toy-1', 'sets'));
   const sets = trail(seals(2), 'toy-1', 'sets');
 
-  test('passes a history that is unchanged or has grown', () => {
+  test('a repeated verify passes a history that is unchanged or has grown', () => {
     for (const now of [5, 6, 500])
       expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
   });
 
-  test('detects a history that has become shorter, or has disappeared', () => {
+  test('a repeated verify detects a history that has become shorter, or has disappeared', () => {
     const shorter = verifyNoRollbackOrFork(before, 'acme', [trail(seals(4)), sets]);
     expect(shorter).toMatchObject([{ level: 'violation', code: 'HISTORY_ROLLED_BACK' }]);
     expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it ends with 4`);
@@ -50,13 +50,13 @@ describe('a member’s repeated verification', () => {
     ]);
   });
 
-  test('finds a replaced manifest, even if the history is now longer', () => {
+  test('a repeated verify finds a replaced manifest, even if the history is now longer', () => {
     const [finding, more] = verifyNoRollbackOrFork(before, 'acme', [trail(seals(9, { turn: 4 })), sets]);
     expect([finding?.code, more]).toEqual(['HISTORY_FORKED', undefined]);
     expect(finding?.text).toContain(`manifest 4 of consortium is ${digest(4, 2)} here, but ${digest(4, 1)} when`);
   });
 
-  test('does not mistake another network or kind of node for the one seen before', () => {
+  test('a repeated verify does not mistake another network or kind of node for the one seen before', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'beta', [trail(seals(5)), sets]))).toEqual(['NETWORK_CHANGED']);
     const otherKind = [trail(seals(5)), trail(seals(2), 'toy-1')];
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
@@ -91,7 +91,7 @@ describe('the state that a verification saves', () => {
 describe('comparing two members’ saved states', () => {
   const compare = (theirs: ManifestLog[], ours: ManifestLog[]) => compareManifestLogs('there', theirs, ours);
 
-  test('equal members report nothing, and whichever is behind is reported', () => {
+  test('comparing members reports nothing if they are equal, and otherwise names the one that is behind', () => {
     expect(compare([trail(seals(5))], [trail(seals(5))])).toEqual([]);
     expect(compare([trail(seals(3))], [trail(seals(5))])).toMatchObject([{ level: 'note', code: 'HISTORY_LAGS' }]);
     expect(compare([trail(seals(5))], [trail(seals(3))])[0]?.text).toContain('this vault is behind');
@@ -120,7 +120,7 @@ describe('comparing two members’ saved states', () => {
     expect(compare([far], [trail(seals(201))])).toMatchObject([{ code: 'HISTORY_LAGS' }]);
   });
 
-  test('members do not see each other’s backups', () => {
+  test('comparing two members’ saved states ignores database backups, which members do not receive', () => {
     expect(compare([trail(seals(2), 'toy-1', 'sets')], [trail(seals(2, { turn: 1 }), 'toy-1', 'sets')])).toEqual([]);
   });
 });

@@ -39,7 +39,7 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
     expect(await guide.run('ledgerhold verify --json')).toContain('"code":"PROVEN"');
   });
 
-  test('its guide backs up and restores a synchronizer', async () => {
+  test('the Canton guide’s commands back up and restore a synchronizer', async () => {
     const env = {
       PARTICIPANT_DB_URL: canton.url('participant'),
       MEDIATOR_DB_URL: canton.url('mediator'),
@@ -58,7 +58,7 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
 });
 
 describeWithPostgres('the commands of the manual, on Splice', () => {
-  test('its guide backs up and restores a validator', async () => {
+  test('the Splice guide’s commands back up and restore a validator', async () => {
     await using stack = new AsyncDisposableStack();
     const network = stack.adopt(await startPostgresDemoNetwork(), (started) => started.stop());
     // Like compose without authentication, it takes a self-signed token of the administrator.

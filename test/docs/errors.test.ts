@@ -58,7 +58,7 @@ function rows(): string[] {
 }
 
 describe('docs/errors.md', () => {
-  test('lists every error once, with its real exit code', () => {
+  test('docs/errors.md lists every error once, with its real exit code', () => {
     expect(classes().length).toBeGreaterThan(90);
     expect(rows()).toEqual(classes());
   });

@@ -32,7 +32,7 @@ async function mineChain(binary: string) {
 }
 
 describeWithGeth('1.17.8', 'the commands of the manual, on Ethereum', (binary) => {
-  test('its guide backs up a chain, restores it into geth, and imports its history elsewhere', async () => {
+  test('the Ethereum guide’s commands back up a chain, restore it into geth, and import its history elsewhere', async () => {
     const { blocks, genesis } = await mineChain(binary);
     await using monitor = await startFakeEthereumNode({ blocks });
     await using bankA = await startFakeEthereumNode({ blocks });

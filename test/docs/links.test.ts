@@ -30,7 +30,7 @@ function isBroken(path: string, anchor: string): boolean {
 }
 
 describe('the documents', () => {
-  test('link only to files and headings that exist', () => {
+  test('the docs link only to files and headings that exist', () => {
     const links = listFiles('.')
       .filter((file) => file.endsWith('.md'))
       .flatMap((file) => listLinks(file, read(file)).map((link) => ({ file, ...link })));
@@ -66,18 +66,18 @@ describe('the manual', () => {
     expect(manual.filter((page) => !indexed.includes(page) && !runbooks.includes(page))).toEqual([]);
   });
 
-  test(`has at most ${MAX_WORDS} words, with the README`, () => {
+  test(`the manual has at most ${MAX_WORDS} words, including the README`, () => {
     const words = [...manual, 'README.md'].flatMap((page) => read(page).match(/\S+/g) ?? []);
     expect(words.length).toBeLessThanOrEqual(MAX_WORDS);
   });
 
-  test('keeps the runbooks of earlier releases', () => {
+  test('the manual keeps the runbooks of earlier releases', () => {
     expect(RELEASED_RUNBOOKS.filter((name) => !manual.includes(`docs/runbooks/${name}.md`))).toEqual([]);
   });
 });
 
 describe('reading Markdown', () => {
-  test('finds links of every form, but none in code or to other sites', () => {
+  test('the link checker finds links of every form, but none in code or to other sites', () => {
     const page = [
       '[`a`](a.md#top) ![b](../b.png "B") [c](#c) <img alt="" src="d.svg"> [e](https://example.com) `[f](f.md)`',
       '   ```md\n   [g](g.md)\n   ```',
@@ -92,12 +92,12 @@ describe('reading Markdown', () => {
     ]);
   });
 
-  test('derives heading anchors as GitHub does', () => {
+  test('the link checker derives heading anchors as GitHub does', () => {
     const page = '# Use `wallet.dat`, or [not](a.md)\n## 1. A & b_c\n```sh\n# comment\n```\n## Again\n## Again';
     expect([...listAnchors(page)]).toEqual(['use-walletdat-or-not', '1-a--b_c', 'again', 'again-1']);
   });
 
-  test('turns the index into the sidebar, in its order', () => {
+  test('the site’s sidebar is built from the index, in its order', () => {
     expect(buildSidebar('# Manual\n[x](x.md)\n## Ledgers\n\n- [A](a.md): [b](./p/b.md)\n- Members: [c](c.md)')).toEqual(
       [
         {

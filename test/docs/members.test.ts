@@ -7,7 +7,7 @@ const page = readFileSync(join(import.meta.dirname, '../../spec/consortium.md'),
 const access = { network: 'acme', member: 'bank-a', operatorAccount: '111111111111', bucket: 'b' };
 
 describe('spec/consortium.md', () => {
-  test('lists every policy statement once, in order, with its exact actions', () => {
+  test('spec/consortium.md lists every policy statement once, in order, with its exact actions', () => {
     const rows = [...page.matchAll(/^\| `(\w+)` \| ([^|]*) \| [^|]*\w[^|]* \|$/gm)];
     const documented = rows.map(([, sid, actions = '']) => ({
       sid,
@@ -25,7 +25,7 @@ describe('spec/consortium.md', () => {
     expect(adds).toEqual(allowed);
   });
 
-  test('documents the KMS key’s policy statement with its actions', () => {
+  test('spec/consortium.md documents the KMS key’s policy statement with its actions', () => {
     const { Sid, Action } = buildMemberKeyStatement(access, 'eu-central-1');
     expect(page.replaceAll('\n', ' ')).toContain(
       `\`${Sid}\`, with ${[Action]

@@ -28,14 +28,14 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('the example of a replica on AWS', () => {
-  test('admits only the node, and only to the replica’s port', () => {
+  test('the AWS replica example admits only the node, and only to the replica’s port', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroup', {
       SecurityGroupIngress: [Match.objectLike({ CidrIp: '203.0.113.7/32', FromPort: 9740, ToPort: 9740 })],
     });
     expect(Object.keys(template.findResources('AWS::EC2::SecurityGroupIngress'))).toEqual([]);
   });
 
-  test('keeps the disk and the vault if the stack is deleted', () => {
+  test('the AWS replica example keeps the disk and the vault if the stack is deleted', () => {
     template.hasResource('AWS::S3::Bucket', { DeletionPolicy: 'Retain' });
     template.hasResourceProperties('AWS::EC2::Instance', {
       DisableApiTermination: true,
@@ -43,13 +43,13 @@ describe('the example of a replica on AWS', () => {
     });
   });
 
-  test('cannot remove anything from the vault', () => {
+  test('the AWS replica example cannot remove anything from the vault', () => {
     const policies = JSON.stringify(template.findResources('AWS::IAM::Policy'));
     expect(policies).toContain('s3:PutObject');
     expect(policies).not.toMatch(/s3:Delete|s3:\*/);
   });
 
-  test('starts both services with the values of the app', () => {
+  test('the AWS replica example starts both services with the values of the app', () => {
     const [instance] = Object.values(template.findResources('AWS::EC2::Instance'));
     const script = JSON.stringify(instance?.['Properties'].UserData);
     expect(script).toContain(`--node alice=${pin}`);
@@ -57,7 +57,7 @@ describe('the example of a replica on AWS', () => {
     expect(script).not.toMatch(/shop|VAULT|RECIPIENT|=PIN/);
   });
 
-  test('fails to deploy unless the installation reports success, also after a change', () => {
+  test('the AWS replica example fails to deploy unless the installation reports success, also after a change', () => {
     const [instance] = Object.values(template.findResources('AWS::EC2::Instance'));
     expect(instance?.['CreationPolicy']).toMatchObject({ ResourceSignal: { Timeout: 'PT20M' } });
     expect(JSON.stringify(instance?.['Properties'].UserData)).toMatch(

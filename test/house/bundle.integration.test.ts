@@ -32,7 +32,7 @@ describe('the CLI’s bundle', () => {
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  test('imports no CDK, and outside itself only dependencies and Node', () => {
+  test('the CLI bundle imports no CDK, and nothing external but its dependencies and Node.js', () => {
     const outside = Object.values(outputs).flatMap(({ imports }) =>
       imports.filter(({ external }) => external).map(({ path }) => path),
     );
@@ -46,13 +46,13 @@ describe('the CLI’s bundle', () => {
     ).toEqual([]);
   });
 
-  test('includes its worker thread modules', () => {
+  test('the CLI bundle includes its worker thread modules', () => {
     expect(Object.keys(outputs).map((file) => file.split('/').at(-1))).toEqual(
       expect.arrayContaining(['verify-file-worker.js', 'seal-worker.js']),
     );
   });
 
-  test('shows its help and version without any package installed', () => {
+  test('the CLI bundle shows its help and version without any package installed', () => {
     const help = spawnSync(process.execPath, [program(), '--help'], { encoding: 'utf8' });
     expect(help).toMatchObject({ status: 0, stderr: '' });
     expect(help.stdout).toContain('Exit codes:');
@@ -60,7 +60,7 @@ describe('the CLI’s bundle', () => {
   });
 
   // The time itself is measured by `npm run bench -- help`; a test of milliseconds would fail on a busy machine.
-  test('loads few modules before it knows the command', () => {
+  test('the CLI bundle loads few modules before it knows the command', () => {
     const entry = Object.keys(outputs).find((path) => path.endsWith('/ledgerhold.js')) ?? '';
     const loaded = new Set([entry]);
     for (const path of loaded) {
@@ -71,7 +71,7 @@ describe('the CLI’s bundle', () => {
     expect(bytes).toBeLessThan(200_000);
   });
 
-  test('keeps the names of error classes', () => {
+  test('the CLI bundle keeps the names of error classes', () => {
     const config = join(dir, 'none.yaml');
     const { status, stdout } = spawnSync(process.execPath, [program(), 'bakup', '--json', '--config', config], {
       encoding: 'utf8',

@@ -7,7 +7,7 @@ const read = (file: string) => readFileSync(join(root, file), 'utf8');
 const json = <T = Record<string, unknown>>(file: string) => JSON.parse(read(file)) as T;
 
 describe('the repository', () => {
-  test('has a license that matches package.json', () => {
+  test('the repository has a license that matches package.json', () => {
     expect(read('LICENSE')).toContain('Apache License');
     expect(json('package.json')['license']).toBe('Apache-2.0');
   });

@@ -37,7 +37,7 @@ const decrypt = (bytes: Uint8Array, piece = 100_000) =>
   collect(createAgeDecryption(key.identity)(splitIntoChunks(bytes, piece)));
 
 describe('age encryption', () => {
-  test.each(sizes)('round-trips %i bytes in chunks of any size', async (size) => {
+  test.each(sizes)('age encryption round-trips %i bytes in chunks of any size', async (size) => {
     const plain = createSampleBytes(size);
     for (const piece of [7919, KIB64, 5 * KIB64 + 3]) {
       expect((await decrypt(await encrypt(plain, piece), piece + 1)).equals(plain)).toBe(true);
@@ -78,9 +78,12 @@ describe('age encryption', () => {
     await expect(opened).rejects.toThrow(WrongIdentity);
   });
 
-  test.each(['', 'age1', 'age1qqqq', 'ssh-ed25519 AAAA', 'age1tag1xx'])('refuses the recipient %j at once', (text) => {
-    expect(() => createAgeEncryption([text])).toThrow(InvalidRecipient);
-  });
+  test.each(['', 'age1', 'age1qqqq', 'ssh-ed25519 AAAA', 'age1tag1xx'])(
+    'age encryption refuses the recipient %j at once',
+    (text) => {
+      expect(() => createAgeEncryption([text])).toThrow(InvalidRecipient);
+    },
+  );
 
   test('plugin recipients and identities are refused as unsupported', () => {
     const yubikey = 'age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t';
@@ -89,20 +92,20 @@ describe('age encryption', () => {
     expect(() => createAgeEncryption(['age1tag1xx'])).toThrow(/is not an age recipient/);
   });
 
-  test('refuses to encrypt without a recipient', () => {
+  test('age encryption refuses to encrypt without a recipient', () => {
     expect(() => createAgeEncryption([])).toThrow(InvalidRecipient);
   });
 
   test.each([
     ['a secret given as recipient', () => createAgeEncryption([key.identity])],
     ['a misspelt identity', () => createAgeDecryption(`${key.identity.slice(0, -1)}!`)],
-  ])('%s appears in no part of the error', (_, call) => {
+  ])('%s appears nowhere in an age error', (_, call) => {
     const error = catchError(call);
     expect(error).toBeInstanceOf(Error);
     expect(dumpError(error)).not.toContain(key.identity.slice(20, 40));
   });
 
-  test.each(['', '# only a comment', 'AGE-SECRET-KEY-1XX'])('refuses the identity file %j', (text) => {
+  test.each(['', '# only a comment', 'AGE-SECRET-KEY-1XX'])('age encryption refuses the identity file %j', (text) => {
     expect(() => createAgeDecryption(text)).toThrow(InvalidIdentity);
   });
 
@@ -123,7 +126,7 @@ function catchError(call: () => unknown): unknown {
 }
 
 describe('a damaged age file', () => {
-  test('a flipped bit in any byte is found', async () => {
+  test('a flipped bit in any byte of an age file is detected', async () => {
     const sealed = await encrypt(createSampleBytes(40));
     for (let at = 0; at < sealed.length; at++) {
       const flipped = Buffer.from(sealed);
@@ -133,7 +136,7 @@ describe('a damaged age file', () => {
     }
   });
 
-  test('each truncation is found, and yields no byte that was not authenticated', async () => {
+  test('a truncated age file is detected, and yields no unauthenticated byte', async () => {
     const plain = createSampleBytes(3 * KIB64);
     const sealed = await encrypt(plain);
     const lengths = [0, 1, 50, 100, 166, 184, 200, 216, 217, 3000];
@@ -157,7 +160,7 @@ describe('a damaged age file', () => {
     ['repeated', (header, [a, b, c]) => [header, a!, a!, b!, c!]],
     ['missing in the middle', (header, [a, , c]) => [header, a!, c!]],
     ['added behind the last', (header, [a, b, c]) => [header, a!, b!, c!, c!]],
-  ])('a chunk that is %s is found', async (_, shuffle) => {
+  ])('an age chunk that is %s is detected', async (_, shuffle) => {
     const sealed = await encrypt(createSampleBytes(2 * KIB64 + 50));
     const payload = sealed.length - 2 * (KIB64 + 16) - 66;
     const ends = [payload, payload + KIB64 + 16, payload + 2 * (KIB64 + 16), sealed.length];
@@ -166,7 +169,7 @@ describe('a damaged age file', () => {
     await expect(decrypt(shuffled)).rejects.toThrow(AgeDamaged);
   });
 
-  test('a header without an end is refused without reading everything', async () => {
+  test('an age header without an end is refused without reading the whole file', async () => {
     let pieces = 0;
     async function* endless() {
       for (;;) {
@@ -183,7 +186,7 @@ describe('the input stream of encryption', () => {
   test.each<[string, (source: AsyncIterable<Uint8Array>) => Promise<unknown>]>([
     ['when the header is refused', (source) => collect(createAgeDecryption(other.identity)(source))],
     ['when the reader stops early', (source) => firstOf(createAgeDecryption(key.identity)(source))],
-  ])('is closed %s', async (_, read) => {
+  ])('the input stream of encryption is closed %s', async (_, read) => {
     let closed = false;
     const sealed = await encrypt(createSampleBytes(3 * KIB64));
     async function* source() {

@@ -26,7 +26,7 @@ describe('a hashed stream', () => {
     },
   );
 
-  test('streams do not mix, even if there are more streams than threads', async () => {
+  test('hashed streams do not get mixed up, even if there are more streams than threads', async () => {
     const posted = jest.spyOn(Worker.prototype, 'postMessage');
     await Promise.all([0, 1, 2, 3, 4].map((start) => expectDigestAndSameBytes(LARGE.subarray(start))));
     expect(new Set(posted.mock.contexts).size).toBe(2);
@@ -39,7 +39,7 @@ describe('a hashed stream', () => {
     await Promise.all([expectDigestAndSameBytes(LARGE), expectDigestAndSameBytes(LARGE)]);
   });
 
-  test('fails if its thread ends, and the next one gets a new thread', async () => {
+  test('hashing fails if its thread ends, and the next stream gets a new thread', async () => {
     jest.spyOn(Worker.prototype, 'postMessage').mockImplementationOnce(function (this: Worker) {
       void this.terminate();
     });

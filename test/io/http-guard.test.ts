@@ -38,7 +38,7 @@ describe('parseAllowedUrl', () => {
     'https://NAMED.example/',
     'http://10.0.0.5:8545/',
     'https://listed.example:8443/a',
-  ])('lets %s pass', (url) => {
+  ])('the URL guard allows %s', (url) => {
     expect(parseAllowedUrl(url, outbound).href).toBe(new URL(url).href);
   });
 
@@ -61,11 +61,11 @@ describe('parseAllowedUrl', () => {
     ['full-width letters', 'https://ｎamed.example/'],
     ['a trailing dot', 'https://named.example./'],
     ['nothing', ''],
-  ])('refuses %s', (_, url) => {
+  ])('the URL guard refuses %s', (_, url) => {
     expect(() => parseAllowedUrl(url, outbound)).toThrow(OriginNotAllowed);
   });
 
-  test('never prints a URL’s password', () => {
+  test('the URL guard never prints a URL’s password', () => {
     expect(() => parseAllowedUrl('https://user:hunter2@named.example/', outbound)).toThrow(/^(?!.*hunter2)/s);
   });
 
@@ -132,7 +132,7 @@ describe('scopeOf', () => {
     ['ff02::1', 'forbidden'],
     ['2001:db8::1', 'forbidden'],
     ['not an address', 'forbidden'],
-  ])('%s is %s', (address, scope) => {
+  ])('the address %s is classified as %s', (address, scope) => {
     expect(classifyAddress(address)).toBe(scope);
   });
 });
@@ -145,18 +145,18 @@ describe('createGuardedLookup', () => {
       createGuardedLookup(opened, resolved)('host.example', { all: true }, done);
     });
 
-  test('returns all addresses of a name if each is allowed', async () => {
+  test('the guarded DNS lookup returns all addresses of a name if each is allowed', async () => {
     await expect(lookup(false, '8.8.8.8', '2606:4700::1111')).resolves.toHaveLength(2);
   });
 
-  test('one forbidden address refuses the whole name', async () => {
+  test('a host name is refused if any of its addresses is forbidden', async () => {
     await expect(lookup(false, '8.8.8.8', '127.0.0.1')).rejects.toThrow(AddressRefused);
     await expect(lookup(false, '10.0.0.1')).rejects.toThrow(AddressRefused);
     await expect(lookup(true, '10.0.0.1')).resolves.toHaveLength(1);
     await expect(lookup(true, '10.0.0.1', '169.254.169.254')).rejects.toThrow(AddressRefused);
   });
 
-  test('a name without an address is an error', async () => {
+  test('a host name without an address is an error', async () => {
     await expect(lookup(true)).rejects.toThrow('no address');
   });
 

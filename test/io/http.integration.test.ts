@@ -23,7 +23,7 @@ async function failure(url: string, settings?: HttpSettings) {
 }
 
 describe('an HTTP call to an allowed host', () => {
-  test('sends method, headers and body, and gives status, headers and body of any answer', async () => {
+  test('an HTTP call sends method, headers and body, and returns the status, headers and body of any response', async () => {
     await using server = await serve(async (request, response) => {
       response
         .writeHead(418, { 'x-kind': 'teapot' })
@@ -36,13 +36,13 @@ describe('an HTTP call to an allowed host', () => {
     expect(answer.body.toString()).toBe(`POST Bearer ${SENTINEL} a=b`);
   });
 
-  test('reaches a name below localhost on this machine, with its own Host header', async () => {
+  test('an HTTP call to a subdomain of localhost reaches this machine, with its own Host header', async () => {
     await using server = await serve((request, response) => response.end(request.headers.host));
     const answer = await callTo(`http://wallet.localhost:${server.port}/`);
     expect(answer.body.toString()).toBe(`wallet.localhost:${server.port}`);
   });
 
-  test('connects to the address that it checked, even if DNS changes afterwards', async () => {
+  test('an HTTP call connects to the address that it checked, even if DNS changes afterwards', async () => {
     await using server = await serve((_, response) => response.end('pinned'));
     const url = `http://rebound.example:${server.port}/`;
     const addresses = ['127.0.0.1', '169.254.169.254'];
@@ -58,7 +58,7 @@ describe('an HTTP call to an allowed host', () => {
     await expect(http('https://listed.example/')).rejects.toMatchObject({ name: 'AddressRefused' });
   });
 
-  test.each([301, 302, 303, 304, 307, 308])('does not follow a %i', async (status) => {
+  test.each([301, 302, 303, 304, 307, 308])('an HTTP call does not follow a %i redirect', async (status) => {
     let calls = 0;
     await using server = await serve((_, response) => {
       calls += 1;
@@ -71,7 +71,7 @@ describe('an HTTP call to an allowed host', () => {
   test.each([
     ['announced', true],
     ['not announced', false],
-  ])('stops reading a body that is too large, its length %s', async (_, announced) => {
+  ])('an HTTP call stops reading a body that is too large, with its length %s', async (_, announced) => {
     let sent = 0;
     await using server = await serve((request, response) => {
       if (announced) response.setHeader('content-length', 40 << 20);
@@ -87,13 +87,13 @@ describe('an HTTP call to an allowed host', () => {
     expect(sent).toBeLessThan(20 << 20);
   });
 
-  test('reads a body of exactly the limit', async () => {
+  test('an HTTP call reads a body of exactly the limit', async () => {
     await using server = await serve((_, response) => response.end(Buffer.alloc(1000)));
     expect((await callTo(server.origin, { maxBytes: 1000 })).body).toHaveLength(1000);
     expect(await failure(server.origin, { maxBytes: 999 })).toMatchObject({ name: 'BodyTooLarge' });
   });
 
-  test('streams a long body in chunks, and overwrites each after use', async () => {
+  test('an HTTP call streams a long body in chunks, and overwrites each after use', async () => {
     await using server = await serve((_, response) => response.end(Buffer.alloc(300_000, 'a')));
     const pieces: Uint8Array[] = [];
     let size = 0;
@@ -111,7 +111,7 @@ describe('an HTTP call to an allowed host', () => {
     expect(pieces.flatMap((piece) => [...piece]).some((byte) => byte !== 0)).toBe(false);
   });
 
-  test('streams only a 200 response, and fails if the consumer does', async () => {
+  test('an HTTP call streams only a 200 response, and fails if the consumer does', async () => {
     await using server = await serve((request, response) =>
       response.writeHead(request.url === '/' ? 200 : 429).end('busy'),
     );
@@ -121,7 +121,7 @@ describe('an HTTP call to an allowed host', () => {
     await expect(http(`${server.origin}/`, { consumeBody: take })).rejects.toThrow('full');
   });
 
-  test('does not decompress responses', async () => {
+  test('an HTTP call does not decompress responses', async () => {
     await using server = await serve((request, response) => {
       expect(request.headers['accept-encoding']).toBe('identity');
       response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync(Buffer.alloc(1 << 20)));
@@ -131,7 +131,7 @@ describe('an HTTP call to an allowed host', () => {
 });
 
 describe('a host that does not answer as it should', () => {
-  test('is unreachable if nothing listens', async () => {
+  test('a host is unreachable if nothing listens', async () => {
     const port = await serve(() => undefined).then(async (server) => {
       await server[Symbol.asyncDispose]();
       return server.port;
@@ -151,7 +151,7 @@ describe('a host that does not answer as it should', () => {
     expect(dumpError(error)).not.toContain(SENTINEL);
   });
 
-  test('is unreachable if its name is not known', async () => {
+  test('a host is unreachable if its name does not resolve', async () => {
     const resolve = () => Promise.reject(Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' }));
     expect(await failure('https://unknown.example/', { resolve })).toMatchObject({ name: 'HostUnreachable' });
   });
@@ -165,7 +165,7 @@ describe('a host that does not answer as it should', () => {
         setTimeout(() => response.destroy(), 20);
       },
     ],
-  ])('is unreachable if it %s', async (_, handler) => {
+  ])('a host is unreachable if it %s', async (_, handler) => {
     await using server = await serve(handler);
     expect(await failure(server.origin)).toMatchObject({ name: 'HostUnreachable' });
   });
@@ -178,13 +178,13 @@ describe('a host that does not answer as it should', () => {
   test.each([
     ['before the headers', () => undefined],
     ['in the body', (_: unknown, response: { write(text: string): void }) => response.write(SENTINEL)],
-  ])('hits the deadline if the host stalls %s', async (_, handler) => {
+  ])('an HTTP call hits the deadline if the host stalls %s', async (_, handler) => {
     await using server = await serve(handler);
     const error = await failure(`${server.origin}/slow`, { totalMs: 150 });
     expect(error).toEqual({ name: 'RequestTimedOut', message: `${server.origin}/slow did not answer within 0.15 s` });
   });
 
-  test('hits the connect timeout if the handshake never finishes', async () => {
+  test('an HTTP call hits the connect timeout if the handshake never finishes', async () => {
     await using server = await serveTcp(() => undefined);
     expect(await failure(`https://127.0.0.1:${server.port}/`, { connectMs: 150 })).toMatchObject({
       name: 'RequestTimedOut',

@@ -34,7 +34,7 @@ const list = (body: Request | Request[]): Request[] => [body].flat();
 const outcomesOf = (batch: RpcBatch) => (batch.kind === 'answers' ? batch.outcomes : batch.why);
 
 describe('calls over JSON-RPC', () => {
-  test('several calls are sent as one batch, and a single call without an array', async () => {
+  test('several JSON-RPC calls are sent as one batch, and a single call without an array', async () => {
     expect(outcomesOf(await asked(2, (body) => (Array.isArray(body) ? body.map(echo) : 'bare')))).toEqual([
       { result: 'm0' },
       { result: 'm1' },
@@ -44,17 +44,17 @@ describe('calls over JSON-RPC', () => {
     ]);
   });
 
-  test('responses are matched by id in any order, and a missing one stays unanswered', async () => {
+  test('JSON-RPC responses are matched by id in any order, and a missing one stays unanswered', async () => {
     const batch = await asked(3, (body) => [...list(body).slice(1).map(echo).reverse(), { id: 99_999, result: 'old' }]);
     expect(outcomesOf(batch)).toEqual([undefined, { result: 'm1' }, { result: 'm2' }]);
   });
 
-  test('responses are matched even if the server returns ids as strings', async () => {
+  test('JSON-RPC responses are matched even if the server returns ids as strings', async () => {
     const batch = await asked(2, (body) => list(body).map((one) => ({ ...echo(one), id: String(one.id) })));
     expect(outcomesOf(batch)).toEqual([{ result: 'm0' }, { result: 'm1' }]);
   });
 
-  test('a batch can mix errors and results, and unprintable characters are removed', async () => {
+  test('a JSON-RPC batch can mix errors and results, and unprintable characters are removed', async () => {
     const error = { code: -32003, message: `too\nlarge\u001b[31m ${'x'.repeat(500)}` };
     const batch = await asked(2, (body) => list(body).map((one, at) => (at === 0 ? echo(one) : { id: one.id, error })));
     const [, second] = batch.kind === 'answers' ? batch.outcomes : [];
@@ -76,11 +76,11 @@ describe('calls over JSON-RPC', () => {
     ['one error object in an array', () => [{ id: null, error: { code: -32600, message: 'batch too large' } }], 200],
     ['one bare error object', () => ({ id: null, error: { code: -32005, message: 'too many' } }), 200],
     ['more bytes than are read', () => 'x'.repeat(200_000), 200],
-  ])('a batch counts as too large if the server answers %s', async (_, reply, status) => {
+  ])('a JSON-RPC batch counts as too large if the server answers %s', async (_, reply, status) => {
     expect(await asked(2, reply, { status })).toMatchObject({ kind: 'too much', why: expect.any(String) });
   });
 
-  test('a single call is never too large, and keeps its own error', async () => {
+  test('a single JSON-RPC call never counts as too large, and keeps its own error', async () => {
     const batch = await asked(1, () => ({ id: null, error: { code: -32600, message: 'no' } }));
     expect(outcomesOf(batch)).toEqual([{ error: { code: -32600, message: 'no' } }]);
     await expect(asked(1, () => 'x'.repeat(200_000))).rejects.toMatchObject({ name: 'BodyTooLarge' });
@@ -95,13 +95,13 @@ describe('calls over JSON-RPC', () => {
     ['RpcRefused', '404', () => 'no', 404],
     ['RpcUnavailable', '429', () => 'slowly', 429],
     ['RpcUnavailable', '503', () => 'no', 503],
-  ])('reject with %s for an answer of %s, and never show the URL', async (name, _, reply, status) => {
+  ])('JSON-RPC calls reject with %s for an answer of %s, and never show the URL', async (name, _, reply, status) => {
     const error = await captureRejection(asked(status === 404 ? 1 : 2, reply, { status }));
     expect(error).toMatchObject({ name, message: expect.stringContaining('validator-1') });
     expect(dumpError(error)).not.toContain('secret-path');
   });
 
-  test('errors are parsed even if the server sends them with an HTTP error status', async () => {
+  test('JSON-RPC errors are parsed even if the server sends them with an HTTP error status', async () => {
     const error = { code: -28, message: 'starting' };
     const behavior = { status: 500, errorsHaveStatus: true };
     expect(outcomesOf(await asked(1, () => ({ result: null, error, id: 0 }), behavior))).toEqual([{ error }]);
@@ -112,7 +112,7 @@ describe('calls over JSON-RPC', () => {
     await expect(asked(1, () => ({ error }), { status: 500 })).rejects.toMatchObject({ name: 'RpcUnavailable' });
   });
 
-  test('ids change with each request, so that a stale response matches nothing', async () => {
+  test('JSON-RPC ids change with each request, so that a stale response matches nothing', async () => {
     const seen: number[] = [];
     await using server = await serve(async (request, response) => {
       const body = JSON.parse(await readRequestBody(request)) as Request;

@@ -21,7 +21,7 @@ const counting = (count: number) =>
    fs.writeSync(1, lines);`;
 
 describe('a large pipe', () => {
-  test('delivers every byte in order, in few chunks, to a slow reader', async () => {
+  test('a large pipe delivers every byte in order, in few chunks, to a slow reader', async () => {
     const { pipe, ended } = await writer(counting(400_000));
     let text = '';
     let pieces = 0;
@@ -35,7 +35,7 @@ describe('a large pipe', () => {
     expect(await ended).toEqual([0, null]);
   });
 
-  test('ends even if nothing is written', async () => {
+  test('a large pipe ends even if nothing is written', async () => {
     const { pipe } = await writer('');
     for await (const piece of pipe.chunks) expect(piece).toBeUndefined();
   });
@@ -57,7 +57,7 @@ describe('a program with large writes', () => {
     ['works', 'export BUFFER="$1"; shift; exec "$@"', '-o256K'],
     ['cannot run it', 'echo broken >&2; exit 125', ''],
     ['is missing', undefined, ''],
-  ])('keeps its arguments, input and status if stdbuf %s', async (_, stdbuf, buffer) => {
+  ])('a program keeps its arguments, input and exit status if stdbuf %s', async (_, stdbuf, buffer) => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const writeScript = (name: string, text: string) =>
       writeFile(join(folder, name), `#!/bin/sh\n${text}`, { mode: 0o755 });

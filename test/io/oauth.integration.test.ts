@@ -36,7 +36,7 @@ const token = (access_token: string, expires_in?: number) => ({
 });
 
 describe('OAuth client credentials', () => {
-  test('are sent in the body, with audience and scope if there are any', async () => {
+  test('OAuth client credentials are sent in the body, with audience and scope if there are any', async () => {
     await using server = await tokenServer(token('one'), token('two'));
     const now = () => new Date();
     const { auth, http } = server;
@@ -53,7 +53,7 @@ describe('OAuth client credentials', () => {
     expect(Object.fromEntries(server.asked[1] ?? [])).toEqual(login);
   });
 
-  test('go into the Authorization header where the server wants them there, each encoded', async () => {
+  test('OAuth client credentials go URL-encoded into the Authorization header if the server wants them there', async () => {
     await using server = await tokenServer(token('one'));
     const auth = { ...server.auth, clientId: 'my client', method: 'client_secret_basic' } as const;
     expect(await createTokenProvider(auth, API, server.http, () => new Date())()).toBe('one');
@@ -70,21 +70,24 @@ describe('OAuth client credentials', () => {
     ['RS256', newKey('rsa', { modulusLength: 2048 })],
     ['ES256', newKey('ec', { namedCurve: 'P-256' })],
     ['EdDSA', newKey('ed25519')],
-  ])('may be a statement signed with %s, for this token endpoint', async (alg, { privateKey, publicKey }) => {
-    await using server = await tokenServer(token('one'));
-    const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-    const auth = { ...server.auth, method: 'private_key_jwt', keyId: 'k1', clientSecret: async () => pem } as const;
-    expect(await createTokenProvider(auth, API, server.http, () => new Date())()).toBe('one');
-    const statement = server.asked[0]?.get('client_assertion') ?? '';
-    const [head = '', body = '', signature = ''] = statement.split('.');
-    const decoded = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
-    expect(decoded(head)).toMatchObject({ alg, kid: 'k1' });
-    expect(decoded(body)).toMatchObject({ iss: 'operator', sub: 'operator', aud: server.auth.tokenUrl });
-    const key = alg === 'ES256' ? ({ key: publicKey, dsaEncoding: 'ieee-p1363' } as const) : publicKey;
-    const signed = Buffer.from(`${head}.${body}`);
-    expect(verify(alg === 'EdDSA' ? null : 'sha256', signed, key, Buffer.from(signature, 'base64url'))).toBe(true);
-    expect(server.asked[0]?.has('client_secret')).toBe(false);
-  });
+  ])(
+    'an OAuth client can authenticate with a JWT signed with %s, for this token endpoint',
+    async (alg, { privateKey, publicKey }) => {
+      await using server = await tokenServer(token('one'));
+      const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+      const auth = { ...server.auth, method: 'private_key_jwt', keyId: 'k1', clientSecret: async () => pem } as const;
+      expect(await createTokenProvider(auth, API, server.http, () => new Date())()).toBe('one');
+      const statement = server.asked[0]?.get('client_assertion') ?? '';
+      const [head = '', body = '', signature = ''] = statement.split('.');
+      const decoded = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
+      expect(decoded(head)).toMatchObject({ alg, kid: 'k1' });
+      expect(decoded(body)).toMatchObject({ iss: 'operator', sub: 'operator', aud: server.auth.tokenUrl });
+      const key = alg === 'ES256' ? ({ key: publicKey, dsaEncoding: 'ieee-p1363' } as const) : publicKey;
+      const signed = Buffer.from(`${head}.${body}`);
+      expect(verify(alg === 'EdDSA' ? null : 'sha256', signed, key, Buffer.from(signature, 'base64url'))).toBe(true);
+      expect(server.asked[0]?.has('client_secret')).toBe(false);
+    },
+  );
 
   test('an invalid private key is refused before any request, and is not printed', async () => {
     await using server = await tokenServer(token('one'));
@@ -137,7 +140,7 @@ describe('OAuth client credentials', () => {
       'NotAToken',
     ],
     ['it redirects', { status: 302, body: '' }, 'RedirectRefused'],
-  ])('fail with a named error, without the secret, if %s', async (_, answer, name) => {
+  ])('an OAuth login fails with a named error, without showing the secret, if %s', async (_, answer, name) => {
     await using server = await tokenServer(answer);
     const error = await captureRejection(createTokenProvider(server.auth, API, server.http, () => new Date())());
     expect(error.name).toBe(name);
@@ -150,7 +153,7 @@ describe('unsafe auth', () => {
   const never = () => Promise.reject(new Error('called'));
   const at = new Date('2026-11-21T10:00:00.900Z');
 
-  test('creates the compose deployment’s token: HS256 with the secret "unsafe"', async () => {
+  test('unsafe auth creates the compose deployment’s token: HS256 with the secret "unsafe"', async () => {
     const made = await createTokenProvider({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
     const [header = '', claims = '', signature] = made.split('.');
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
@@ -175,7 +178,7 @@ describe('unsafe auth', () => {
     'http://localhost.example',
     'http://127.example',
     'http://167772165',
-  ])('is refused for %s', (url) => {
+  ])('unsafe auth is refused for %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
   });
 

@@ -13,7 +13,7 @@ describe('a node’s error message', () => {
     ['the end of the key', `invalid key ****${KEY.slice(-8)}`],
     ['a value of the query', 'bad token tok/en-of-ours'],
     ['a value of the query as it was sent', 'bad token tok%2Fen-of-ours'],
-  ])('is repeated without %s', (_, text) => {
+  ])('a node’s error message is shown without %s', (_, text) => {
     const repeated = redactSecrets(text, secrets);
     expect(repeated).toContain('***');
     for (const secret of [KEY, 'tok/en-of-ours', 'tok%2Fen-of-ours']) {
@@ -23,7 +23,7 @@ describe('a node’s error message', () => {
     }
   });
 
-  test('is passed on unchanged if it has no secret', () => {
+  test('a node’s error message is passed on unchanged if it has no secret', () => {
     const text = 'the method debug_getRawBlock does not exist/is not available on v3 (n = 1)';
     expect(redactSecrets(text, secrets)).toBe(text);
     expect(redactSecrets(text, ['', 'a'])).toBe(text);

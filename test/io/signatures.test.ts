@@ -10,11 +10,11 @@ describe('verifySignature', () => {
   const { privateKey, publicKey } = pair();
   const signature = sign('sha256', bytes, privateKey);
 
-  test('accepts the signed bytes with the signing key', () => {
+  test('verifySignature accepts the signed bytes with the signing key', () => {
     expect(verifySignature(pemOf(publicKey), bytes, signature)).toBe(true);
   });
 
-  test('rejects other bytes, another key, and a malformed signature', () => {
+  test('verifySignature rejects other bytes, another key, and a malformed signature', () => {
     expect(verifySignature(pemOf(publicKey), Buffer.from('a Manifest'), signature)).toBe(false);
     expect(verifySignature(pemOf(pair().publicKey), bytes, signature)).toBe(false);
     for (const wrong of [Buffer.alloc(0), Buffer.alloc(72), signature.subarray(1), Buffer.from('garbage')]) {
@@ -22,7 +22,7 @@ describe('verifySignature', () => {
     }
   });
 
-  test('rejects a signature with any single bit flipped', () => {
+  test('verifySignature rejects a signature with any single bit flipped', () => {
     for (let bit = 0; bit < signature.length * 8; bit++) {
       const flipped = Buffer.from(signature);
       flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -32,7 +32,7 @@ describe('verifySignature', () => {
 });
 
 describe('a public key', () => {
-  test('has the same fingerprint however its PEM is wrapped', () => {
+  test('a public key has the same fingerprint however its PEM is wrapped', () => {
     const pem = pemOf(pair().publicKey);
     const rewrapped = pem.replaceAll('\n', '\r\n').replace(/^/, 'subject: a comment before it\r\n');
     expect(computeKeyFingerprint(rewrapped)).toBe(computeKeyFingerprint(pem));
@@ -45,7 +45,7 @@ describe('a public key', () => {
     ['another algorithm', pemOf(generateKeyPairSync('ed25519').publicKey)],
     ['text', 'hello'],
     ['nothing', ''],
-  ])('a key that is %s is refused', (_, pem) => {
+  ])('a public key that is %s is refused', (_, pem) => {
     expect(() => computeKeyFingerprint(pem)).toThrow(NotAPublicKey);
   });
 });

@@ -120,7 +120,7 @@ const run = {
 };
 
 describe('a Lambda’s bundle', () => {
-  test('reports missing environment variables at the cold start', async () => {
+  test('a Lambda’s bundle reports missing environment variables at the cold start', async () => {
     const { SIGNING_KEY: _, VAULT_BUCKET: __, ...rest } = environment;
     expect(await inNode('seal-manifest', `try { await bundle() } ${catchClause}`, rest)).toEqual([
       'EnvironmentIncomplete',
@@ -142,7 +142,7 @@ describe('a Lambda’s bundle', () => {
     }
   });
 
-  test('keeps class names despite minification, since retries match on them', async () => {
+  test('a Lambda’s bundle keeps class names despite minification, since retries match on them', async () => {
     const code = `const { handler } = await bundle(); try { await handler({ run: 1 }) } ${catchClause}`;
     expect(await inNode('plan-waves', code)).toEqual([
       'ContractBroken',
@@ -151,7 +151,7 @@ describe('a Lambda’s bundle', () => {
     ]);
   });
 
-  test('calls S3 with its environment’s credentials, and keeps the errors’ names', async () => {
+  test('a Lambda’s bundle calls S3 with its environment’s credentials, and keeps the errors’ names', async () => {
     const seen: string[] = [];
     const server = createServer(({ headers }, response) => {
       seen.push(`${String(headers.authorization).split('/eu-')[0]} ${String(headers['x-amz-security-token'])}`);

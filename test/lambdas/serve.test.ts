@@ -35,7 +35,7 @@ const lines = () =>
     });
 
 describe('a step’s Lambda handler', () => {
-  test('builds its dependencies from the environment once, and reuses them', async () => {
+  test('a Lambda handler builds its dependencies from the environment once, and reuses them', async () => {
     let made = 0;
     const handler = serve(
       double,
@@ -47,7 +47,7 @@ describe('a step’s Lambda handler', () => {
     expect(made).toBe(1);
   });
 
-  test('passes only the declared environment variables, and accepts empty values', () => {
+  test('a Lambda handler passes only the declared environment variables, and accepts empty values', () => {
     const given: unknown[] = [];
     serve(
       double,
@@ -58,13 +58,13 @@ describe('a step’s Lambda handler', () => {
     expect(given).toEqual([{ FACTOR: '2', PREFIX: '' }]);
   });
 
-  test('reports every missing environment variable before the first call', () => {
+  test('a Lambda handler reports every missing environment variable before the first call', () => {
     expect(() => serve(double, async (input) => input, Object, {})).toThrow(
       expect.objectContaining({ name: 'EnvironmentIncomplete', message: expect.stringContaining('FACTOR, PREFIX') }),
     );
   });
 
-  test('refuses input or output that does not match the schema, without echoing it', async () => {
+  test('a Lambda handler refuses input or output that does not match the schema, without echoing it', async () => {
     const handler = serve(double, async () => ({ n: 'secret' }) as never, Object, { FACTOR: '', PREFIX: '' });
     for (const event of [{ n: 'secret' }, { n: 1, secret: 2 }, undefined, { n: 1 }]) {
       await expect(handler(event)).rejects.toMatchObject({
@@ -74,7 +74,7 @@ describe('a step’s Lambda handler', () => {
     }
   });
 
-  test('passes an error as it was thrown', async () => {
+  test('a Lambda handler rethrows an error unchanged', async () => {
     const error = new VaultUnavailable('it is away', 'Wait.');
     const handler = serve(double, () => Promise.reject(error), Object, { FACTOR: '', PREFIX: '' });
     await expect(handler({ n: 1 })).rejects.toBe(error);
@@ -108,7 +108,7 @@ const event = { ticket, handle: 'sentinel-in' };
 const context = { awsRequestId: 'request-1' };
 
 describe('the log of a step', () => {
-  test('logs each call’s subject and outcome, but not its whole input and output', async () => {
+  test('a step logs each call’s subject and outcome, but not its whole input and output', async () => {
     const handler = serve(capture, async () => ({ ended: false, handle: 'sentinel-out' }), Object, {});
     await handler(event, context);
     const about = { level: 'INFO', step: 'capture', request: 'request-1', ...ticket };
@@ -119,7 +119,7 @@ describe('the log of a step', () => {
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('logs a failure with its remedy, and the execution that holds the lease', async () => {
+  test('a step logs a failure with its remedy, and the execution that holds the lease', async () => {
     const claim = defineStep({
       ...capture,
       name: 'claim',
@@ -139,14 +139,14 @@ describe('the log of a step', () => {
     ]);
   });
 
-  test('logs only the name of a third-party error, since its message may quote the input', async () => {
+  test('a step logs only the name of a third-party error, since its message may quote the input', async () => {
     const handler = serve(capture, async () => JSON.parse('{ "key": sentinel }') as never, Object, {});
     await expect(handler(event)).rejects.toThrow(SyntaxError);
     expect(lines().at(-1)).toMatchObject({ message: 'failed', failure: { name: 'SyntaxError' } });
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('logs that an input was rejected, without its content', async () => {
+  test('a step logs that an input was rejected, without its content', async () => {
     const handler = serve(capture, async () => ({ ended: true, handle: '' }), Object, {});
     await expect(handler({ ticket: { ...ticket, node: 7 }, handle: 'sentinel' })).rejects.toThrow('cannot use');
     expect(lines()).toEqual([

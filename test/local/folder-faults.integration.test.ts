@@ -110,7 +110,7 @@ describe('the vault’s disk', () => {
   );
 
   testAsUser(
-    `with a folder of somebody else refuses${isRoot ? ' (skipped: root may write everywhere)' : ''}`,
+    `a vault in a folder owned by another user is refused${isRoot ? ' (skipped: root may write everywhere)' : ''}`,
     refusesWhenForeign,
   );
 });
@@ -148,7 +148,7 @@ async function refusesWhenReadOnly(): Promise<void> {
 }
 
 describe('foreign files in the folder', () => {
-  test('a symbolic link is refused, wherever it stands and wherever it leads', async () => {
+  test('a symbolic link inside a vault is refused, wherever it is and wherever it points', async () => {
     const vault = createFolderVault(root);
     await vault.putOnce('a/x', hello);
     await mkdir(join(home, 'outside'));
@@ -180,14 +180,14 @@ describe('foreign files in the folder', () => {
     expect(await createFolderVault(join(home, 'disk')).get('a/x')).toEqual(hello);
   });
 
-  test('a pipe is refused without waiting for its writer', async () => {
+  test('a named pipe inside a vault is refused without waiting for its writer', async () => {
     await createFolderVault(root).putOnce('a/x', hello);
     await run('mkfifo', [join(root, 'a/pipe')]);
     await expect(createFolderVault(root).get('a/pipe')).rejects.toBeInstanceOf(VaultUnavailable);
     await expect(listed()).rejects.toBeInstanceOf(VaultUnavailable);
   });
 
-  test('file names that we never write are ignored', async () => {
+  test('files in a vault with names that we never write are ignored', async () => {
     await createFolderVault(root).putOnce('a/x', hello);
     await mkdir(join(root, 'lost+found'));
     await writeFile(join(root, 'lost+found/x'), '');
@@ -205,7 +205,7 @@ describe('foreign files in the folder', () => {
 });
 
 describe('the vault’s files and folders', () => {
-  test('only their owner can access them, and nothing is created before the first write', async () => {
+  test('only the owner can access a vault’s files, and nothing is created before the first write', async () => {
     const vault = createFolderVault(root);
     expect(await vault.get('a/b/x')).toBeUndefined();
     expect(await listed()).toEqual([]);

@@ -40,7 +40,7 @@ describe('a listing that is long enough for a thread', () => {
   });
   afterAll(() => rm(folder, { recursive: true }));
 
-  test('gives the same as a `stat` of each key, in order, also beside another listing', async () => {
+  test('a listing in a thread matches a `stat` of each key, in order, also during another listing', async () => {
     const vault = createFolderVault(folder);
     const expected = await Promise.all(keys.toSorted().map(vault.stat));
     const [all, later] = await Promise.all([Array.fromAsync(vault.list('')), Array.fromAsync(vault.list('a/', 'a/3'))]);

@@ -23,13 +23,13 @@ const run = { node: 'node-1', slot: '2026-11-21T08:00:00Z', fence: 1 };
 const document = layout.getManifestKey('node-1', 1);
 
 describe('a new vault may be created in a folder', () => {
-  test('that is not there, or has only what an operating system leaves on a disk', async () => {
+  test('a new vault may be created in a folder that is missing, or has only operating system files', async () => {
     await assertOnlyVaultFiles(join(folder, 'not/yet'));
     await put('lost+found/x', '.Trash-1000/info/x', 'System Volume Information/x', '.DS_Store');
     await assertOnlyVaultFiles(folder);
   });
 
-  test('that has only vault files, even a partial copy', async () => {
+  test('a new vault may be created in a folder that has only vault files, even a partial copy', async () => {
     await put(
       layout.FORMAT_KEY,
       layout.getPublicKeyObjectKey(hex),
@@ -58,7 +58,7 @@ describe('a new vault may be created in a folder', () => {
 
 describe('a new vault may not be created', () => {
   test.each(['README.md', 'Überweisung.pdf', 'sets/seal.ts', 'members/anna/photo.jpg', 'a/b/c/d.txt'])(
-    'beside %s',
+    'a new vault may not be created beside %s',
     async (name) => {
       await put(name);
       await expect(assertOnlyVaultFiles(folder)).rejects.toMatchObject({
@@ -69,7 +69,7 @@ describe('a new vault may not be created', () => {
     },
   );
 
-  test('among the sources of this software', async () => {
+  test('a new vault may not be created in Ledgerhold’s source folder', async () => {
     const sources = join(import.meta.dirname, '../../src/vault');
     await expect(assertOnlyVaultFiles(sources)).rejects.toMatchObject({ name: 'FolderTaken' });
   });

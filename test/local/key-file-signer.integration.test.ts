@@ -23,13 +23,13 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 describe('generateSigningKeyFile', () => {
-  test('writes a key that only its owner can read, and returns the public key', async () => {
+  test('a generated signing key is readable only by its owner, and its public key is returned', async () => {
     const publicKey = await generateSigningKeyFile(path);
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(await (await createKeyFileSigner(path)).fingerprint()).toBe(computeKeyFingerprint(publicKey));
   });
 
-  test('never overwrites', async () => {
+  test('generating a signing key never overwrites a file', async () => {
     await generateSigningKeyFile(path);
     const before = readFileSync(path);
     await expect(generateSigningKeyFile(path)).rejects.toThrow(KeyFileUnusable);
@@ -38,7 +38,7 @@ describe('generateSigningKeyFile', () => {
 });
 
 describe('createKeyFileSigner', () => {
-  test.each(['pkcs8', 'sec1'] as const)('signs with a key in %s', async (type) => {
+  test.each(['pkcs8', 'sec1'] as const)('the key file signer signs with a key in %s', async (type) => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     writeFileSync(path, privateKey.export({ type, format: 'pem' }), { mode: 0o600 });
     const signer = await createKeyFileSigner(path);
@@ -47,13 +47,13 @@ describe('createKeyFileSigner', () => {
     expect(await signer.fingerprint()).toBe(computeKeyFingerprint(await signer.publicKeyPem()));
   });
 
-  test('reads a key file that Windows saved as UTF-16', async () => {
+  test('the key file signer reads a key file that Windows saved as UTF-16', async () => {
     const publicKey = await generateSigningKeyFile(path);
     writeFileSync(path, Buffer.from(`\ufeff${readFileSync(path, 'utf8')}`, 'utf16le'));
     expect(await (await createKeyFileSigner(path)).publicKeyPem()).toBe(publicKey);
   });
 
-  test.each([0o640, 0o604, 0o620])('refuses a key of mode %o', async (mode) => {
+  test.each([0o640, 0o604, 0o620])('a signing key file with permissions %o is refused', async (mode) => {
     await generateSigningKeyFile(path);
     chmodSync(path, mode);
     await expect(createKeyFileSigner(path)).rejects.toThrow(KeyFileExposed);
@@ -61,21 +61,21 @@ describe('createKeyFileSigner', () => {
 
   test.each([
     ['a Secret in a pod with an fsGroup', { mode: 0o440, uid: 0, gid: 2000 }, 1000, false],
-    ['the same in a pod that runs as root', { mode: 0o640, uid: 0, gid: 2000 }, 0, false],
+    ['a Secret in a pod that runs as root', { mode: 0o640, uid: 0, gid: 2000 }, 0, false],
     ['a Secret for any user in root’s group', { mode: 0o440, uid: 0, gid: 0 }, 1000, false],
     ['a Secret with the default mode', { mode: 0o644, uid: 0, gid: 2000 }, 1000, true],
     ['a key that the group can replace', { mode: 0o660, uid: 0, gid: 2000 }, 1000, true],
     ['a user’s own key that a group can read', { mode: 0o640, uid: 1000, gid: 2000 }, 1000, true],
-  ])('%s', (_, stats, user, exposed) => {
+  ])('the key file check decides whether other users can access %s', (_, stats, user, exposed) => {
     expect(isAccessibleToOthers(stats, user)).toBe(exposed);
   });
 
-  test('says what is at a wrong path, or that nothing is', async () => {
+  test('the key file signer says what is at a wrong path, or that nothing is', async () => {
     await expect(createKeyFileSigner(path)).rejects.toThrow('it does not exist');
     await expect(createKeyFileSigner(folder)).rejects.toThrow('it is a folder');
   });
 
-  test('refuses a file that is not a suitable key, without printing its content', async () => {
+  test('the key file signer refuses a file that is not a suitable key, without printing its content', async () => {
     const rsa = generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey.export({ type: 'pkcs8', format: 'pem' });
     const cut = readFileSync((await generateSigningKeyFile(path), path), 'utf8').replace(
       /.{20}\n-----END/,
@@ -95,7 +95,7 @@ const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 const withOpenssl = hasOpenssl ? describe : describe.skip;
 
 withOpenssl(`openssl alone${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => {
-  test('its signatures verify', async () => {
+  test('the key file signer’s signatures verify', async () => {
     const publicKey = await generateSigningKeyFile(path);
     const file = (name: string, content: string | Uint8Array) => {
       writeFileSync(join(folder, name), content);

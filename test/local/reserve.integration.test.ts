@@ -18,7 +18,7 @@ const fill = (disk: string) =>
   });
 
 describeWithMount('a vault’s reserved disk space', () => {
-  test('lets documents be written on a full disk, and is refilled when there is room', () => {
+  test('a vault’s reserved space lets documents be written on a full disk, and is refilled when there is room', () => {
     const disk = join(folder, 'disk');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
@@ -44,7 +44,7 @@ describeWithMount('a vault’s reserved disk space', () => {
     });
   });
 
-  test('once it is used up, writes fail as on any full disk', () => {
+  test('once a vault’s reserved space is used up, writes fail as on any full disk', () => {
     const disk = join(folder, 'none');
     return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');

@@ -12,7 +12,7 @@ beforeEach(async () => {
 afterEach(() => rm(parent, { recursive: true }));
 const signal = AbortSignal.any([]);
 
-test('a test that does not fit is not started', async () => {
+test('a restore test that does not fit on the disk is not started', async () => {
   const started = withTestFolder(
     { parent, neededBytes: 5e9, signal },
     async () => 'ran',
@@ -25,7 +25,7 @@ test('a test that does not fit is not started', async () => {
   expect(await readdir(parent)).toEqual([]);
 });
 
-test('a test is stopped before it fills the disk, and leaves nothing', async () => {
+test('a restore test is stopped before it fills the disk, and leaves nothing', async () => {
   let free = 1e9;
   const fill = async (folder: string, stop: AbortSignal) => {
     await writeFile(join(folder, 'rows'), 'decrypted');
@@ -39,7 +39,7 @@ test('a test is stopped before it fills the disk, and leaves nothing', async () 
   expect(await readdir(parent)).toEqual([]);
 });
 
-test('the folder of a test from before a reboot is deleted, and that of a running one is not', async () => {
+test('a restore test’s folder from before a reboot is deleted, and that of a running one is not', async () => {
   const old = join(parent, 'ledgerhold-test-old');
   await mkdir(old);
   await writeFile(join(old, 'holder'), `${hostname()}/another-boot/pid/1/1/nonce`);
@@ -47,7 +47,7 @@ test('the folder of a test from before a reboot is deleted, and that of a runnin
   expect(await withTestFolder({ parent, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
 });
 
-test('the test of another container counts as running until it has been silent for long', async () => {
+test('a restore test in another container counts as running until it has been silent for a long time', async () => {
   const other = join(parent, 'ledgerhold-test-other');
   await mkdir(other);
   await writeFile(join(other, 'holder'), 'another-host/boot/pid/1/1/nonce');

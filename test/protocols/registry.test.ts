@@ -12,7 +12,7 @@ test('every protocol is found by its own name', () => {
   for (const protocol of protocols) expect(getProtocol(protocol.name)).toBe(protocol);
 });
 
-test('every protocol has the order that the steps of a backup load', () => {
+test('every protocol’s backup order equals the one that the workflow’s steps load', () => {
   for (const protocol of protocols) expect(protocol).toMatchObject(getProtocolOrdering(protocol.name));
 });
 
@@ -29,7 +29,8 @@ describe.each(ledgers.filter(({ example }) => example !== undefined))(
     const text = readFileSync(new URL(`../../examples/${ledger.example}/ledgerhold.yaml`, import.meta.url), 'utf8');
     const { nodes } = parse(text) as { nodes: { protocol: string }[] };
 
-    test('the example’s first node uses this ledger', () => expect(nodes[0]?.protocol).toBe(ledger.name));
+    test('the first node of each example config uses the example’s ledger', () =>
+      expect(nodes[0]?.protocol).toBe(ledger.name));
     if (ledger.keeps === 'sets') behavesLikeALedger(ledger, nodes[0] ?? {});
   },
 );

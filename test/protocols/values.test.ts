@@ -17,7 +17,7 @@ test.each([
   expect(Seconds.parse(text)).toBe(seconds);
 });
 
-test.each(['', '4', '0s', '1M', '1 month', '500ms', '1.5h', '-4h', 'h'])('"%s" is no duration', (text) => {
+test.each(['', '4', '0s', '1M', '1 month', '500ms', '1.5h', '-4h', 'h'])('"%s" is rejected as a duration', (text) => {
   expect(Seconds.safeParse(text).success).toBe(false);
 });
 

@@ -21,7 +21,7 @@ describe('commands and options of the releases', () => {
   );
   const options = Map.groupBy(lines, (line) => line.replace(/ ?--.*/, ''));
 
-  test.each([...options])('%s', async (command, given) => {
+  test.each([...options])('the command %s still has the options of earlier releases', async (command, given) => {
     const words = command === '(every)' ? [] : command.split(' ');
     const help = await runCli([...words, '--help'], { cwd: tmpdir() });
     expect(help.exit).toBe(0);
@@ -45,7 +45,7 @@ describe('what the releases stored', () => {
       cwd: join(folder, cwd),
     });
 
-  test.each(RELEASES)('the vault of the %s is verified, with every JSON field that there was', async (release) => {
+  test.each(RELEASES)('the vault of the %s still verifies, with all its JSON fields', async (release) => {
     const result = await verify(release, 'vault');
     expect(result.exit).toBe(0);
     // The sentence beside the code of a caveat is for people, and may be reworded.
@@ -57,7 +57,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject(JSON.parse(recorded, anyText));
   });
 
-  test.each(RELEASES)('the vault of the %s raises no alarm for its lack of evidence', async (release) => {
+  test.each(RELEASES)('the vault of the %s raises no alarm for lacking verification records', async (release) => {
     const { sets } = JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')) as {
       sets: { sealedAt: string }[];
     };
@@ -75,7 +75,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', chains: [{ node: 'consortium', files: 2 }] });
   });
 
-  test('MultiChain’s backups are verified', async () => {
+  test('MultiChain backups of an earlier release still verify', async () => {
     const result = await verify('second/multichain', 'vault');
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });

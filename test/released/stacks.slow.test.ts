@@ -59,7 +59,7 @@ test.each([
   },
 );
 
-test('a member’s bucket of the first release stays, and its key', () => {
+test('an update keeps a member’s bucket and key from the first release', () => {
   const app = newApp();
   const asked = { network: 'acme', member: 'bank-c', operatorAccount: '111111111111', key: 'new' } as const;
   new MemberBucket(new Stack(app, 'Member'), 'Destination', asked);

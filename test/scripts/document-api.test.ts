@@ -10,11 +10,11 @@ interface Operation {
 const { paths } = buildOpenApi() as { paths: Record<string, Record<string, Operation>> };
 
 describe('spec/openapi.json', () => {
-  test('matches the API’s routes (node scripts/document-api.ts)', () => {
+  test('spec/openapi.json matches the API’s routes (node scripts/document-api.ts)', () => {
     expect(readFileSync(new URL('../../spec/openapi.json', import.meta.url), 'utf8')).toBe(renderOpenApi());
   });
 
-  test('has every route, and says that a body has no other fields', () => {
+  test('spec/openapi.json has every route, and says that a body has no other fields', () => {
     const operations = Object.values(paths).flatMap((each) => Object.values(each));
     expect(operations).toHaveLength(Object.keys(ROUTES).length);
     const bodies = operations.flatMap(({ requestBody }) => (requestBody === undefined ? [] : [requestBody]));
@@ -23,7 +23,7 @@ describe('spec/openapi.json', () => {
     );
   });
 
-  test('documents the paging parameters', () => {
+  test('spec/openapi.json documents the paging parameters', () => {
     const query = paths['/members/{id}/history']?.['get']?.parameters.filter((each) => each.in === 'query');
     expect(query?.map(({ name }) => name).toSorted()).toEqual(['after', 'node']);
   });

@@ -18,17 +18,17 @@ const unexplained = (of: App) =>
   ]);
 
 describe('the permissions of a deployed network', () => {
-  test('are on the page, each with its reason; if not: node scripts/document-permissions.ts', () => {
+  test('every IAM permission is documented with its reason (node scripts/document-permissions.ts)', () => {
     const page = readFileSync(join(import.meta.dirname, '../../spec/permissions.md'), 'utf8');
     expect(page).toBe(renderPermissionsPage(app));
   });
 
-  test('each has a reason, and no role has a managed policy from elsewhere', () => {
+  test('each IAM permission has a reason, and no role has a managed policy from elsewhere', () => {
     expect(unexplained(app)).toEqual([]);
     expect(listRolePermissions(app).length).toBeGreaterThanOrEqual(8);
   });
 
-  test('no action is a wildcard, and a resource only where the service allows nothing narrower', () => {
+  test('no IAM action is a wildcard, and a resource is one only where the service allows nothing narrower', () => {
     const statements = listRolePermissions(app).flatMap(({ name, statements: own }) =>
       own.map(({ statement }) => ({ name, actions: [statement.Action].flat(), on: [statement.Resource].flat() })),
     );

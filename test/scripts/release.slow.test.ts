@@ -58,7 +58,7 @@ test('a release has the tarball, an SBOM of the run-time packages, an archive th
   expect(listed).not.toContain(toId('jest'));
 });
 
-test('it refuses an existing folder, uncommitted changes, an ignored key, and a chart of another version', () => {
+test('the release script refuses an existing folder, uncommitted changes, an ignored key, and a wrong chart version', () => {
   expect(() => run('sh', 'scripts/release.sh', 'deploy')).toThrow('exists already');
   writeFileSync(join(checkout, 'notes.txt'), '');
   expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('has changes');

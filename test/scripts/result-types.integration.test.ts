@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { findResultSchemas, toResultSchema, toTypeScript } from '../../scripts/result-types.ts';
 import { runCli } from '../support/cli/cli.ts';
 
-test('every result has a valid JSON Schema, and a real failure matches its own', async () => {
+test('every --json result has a valid JSON Schema, and a real failure matches its own', async () => {
   const ajv = new Ajv2020({ strict: false, validateFormats: false });
   const validators = new Map(
     [...(await findResultSchemas())].map(([name, data]) => [name, ajv.compile(toResultSchema(data))]),
@@ -14,7 +14,7 @@ test('every result has a valid JSON Schema, and a real failure matches its own',
   expect(validators.get('DoctorResult')?.(failure)).toBe(false);
 });
 
-test('a type keeps optional fields, literals, nulls and arrays', () => {
+test('a generated type keeps optional fields, literals, nulls and arrays', () => {
   const schema = z.object({ a: z.enum(['x', 'y']).optional(), b: z.array(z.int().nullable()) });
   expect(toTypeScript(toResultSchema(schema))).toContain('"a"?: ("x" | "y");\n  "b": (number | null)[];');
 });

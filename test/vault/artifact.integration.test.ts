@@ -36,23 +36,26 @@ describe('a backed-up file', () => {
   const ways = (['zstd', 'gzip', 'none'] as const).flatMap((compress) =>
     [true, false].map((secret) => [compress, secret] as const),
   );
-  test.each(ways)('is read back exactly as it was stored (%s, encrypted: %s)', async (compress, secret) => {
-    const { identity, recipient } = await generateAgeIdentity();
-    const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
-    for (const size of [0, 1, 65_536, 3_000_001]) {
-      const bytes = createSampleBytes(size);
-      const artifact = await stored(bytes, { compress, encryption });
-      const encodings = [...(compress === 'none' ? [] : [compress]), ...(secret ? ['age'] : [])];
-      expect(artifact).toMatchObject({ content: 'bytes', encodings, plain: { size } });
-      expect(await vault.stat(artifact.key)).toMatchObject({ size: artifact.size });
-      for (const reuseBuffer of [false, true]) {
-        const opened = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity), { reuseBuffer });
-        expect((await collect(opened)).equals(bytes)).toBe(true);
+  test.each(ways)(
+    'a stored file is read back exactly as it was written (%s, encrypted: %s)',
+    async (compress, secret) => {
+      const { identity, recipient } = await generateAgeIdentity();
+      const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
+      for (const size of [0, 1, 65_536, 3_000_001]) {
+        const bytes = createSampleBytes(size);
+        const artifact = await stored(bytes, { compress, encryption });
+        const encodings = [...(compress === 'none' ? [] : [compress]), ...(secret ? ['age'] : [])];
+        expect(artifact).toMatchObject({ content: 'bytes', encodings, plain: { size } });
+        expect(await vault.stat(artifact.key)).toMatchObject({ size: artifact.size });
+        for (const reuseBuffer of [false, true]) {
+          const opened = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity), { reuseBuffer });
+          expect((await collect(opened)).equals(bytes)).toBe(true);
+        }
       }
-    }
-  });
+    },
+  );
 
-  test('yields chunks that stay valid, and frees them only for a reader that retains none', async () => {
+  test('reading a stored file yields chunks that stay valid, and frees them only for a reader that retains none', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     const bytes = randomBytes(3_000_001);
     const artifact = await stored(bytes, { compress: 'zstd', encryption: createAgeEncryption([recipient]) });
@@ -167,7 +170,7 @@ describe('a backed-up file', () => {
   });
 
   test.each(['zstd', 'gzip'] as const)(
-    'keeps the order of large and small chunks in one buffer (%s)',
+    'storing a file keeps the order of large and small chunks in one buffer (%s)',
     async (compress) => {
       const sizes = [512, 1_048_576, 3, 524_287, 524_287, 524_288, 0, 2_097_152, 1];
       const parts = sizes.map((size) => randomBytes(size));
@@ -183,7 +186,7 @@ describe('a backed-up file', () => {
     },
   );
 
-  test('accepts chunks that are valid only until the next is requested', async () => {
+  test('storing a file accepts chunks that are valid only until the next is requested', async () => {
     const shared = Buffer.alloc(50_000);
     const source = async function* () {
       for (let piece = 0; piece < 40; piece += 1) {

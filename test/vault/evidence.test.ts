@@ -25,7 +25,7 @@ async function createRecords() {
 }
 
 describe('records of reads and restore tests', () => {
-  test('damage cancels a recorded read, and a later read clears the damage, in that vault only', async () => {
+  test('damage cancels a backup’s “read” status, and a later good read clears the damage, in that vault only', async () => {
     const { record, load, vault } = await createRecords();
     await record(1, [read(1), read(2), { ...read(2), vault: 'second' } as Result]);
     await record(2, [damaged(2)]);
@@ -49,13 +49,13 @@ describe('records of reads and restore tests', () => {
     expect(getReadAt(await load(), { blocks: [50, 299] })).toEqual(day(2));
   });
 
-  test('concurrent writers lose nothing', async () => {
+  test('concurrent writers of verification records lose nothing', async () => {
     const { record, load } = await createRecords();
     await Promise.all([1, 2, 3].map((seq) => record(1, [damaged(seq)])));
     expect((await load()).damage).toHaveLength(3);
   });
 
-  test('no record is written if nothing has changed', async () => {
+  test('no verification record is written if nothing has changed', async () => {
     const { record } = await createRecords();
     await record(1, [damaged(1)]);
     expect(await record(2, [damaged(1), { kind: 'task', task: 'retention' }])).toBeUndefined();
@@ -72,7 +72,7 @@ describe('records of reads and restore tests', () => {
     expect(backups.map((each) => findKeyTest(evidence, each)?.opened)).toEqual([true, undefined, true, undefined]);
   });
 
-  test('of results dated in the future, only failures count', async () => {
+  test('of verification results dated in the future, only failures count', async () => {
     const { record, load } = await createRecords();
     await record(20, [read(1), damaged(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
     const evidence = await load(10);
@@ -106,7 +106,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).restores).toHaveLength(100);
   });
 
-  test('a stray record with the highest possible number is reported as blocking', async () => {
+  test('a stray verification record with the highest possible number is reported as blocking new ones', async () => {
     const { record, vault } = await createRecords();
     await vault.putOnce(getEvidenceKey('node', MAX_SEQ), Buffer.of(1));
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });
@@ -122,7 +122,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a record stays small after thousands of reads', async () => {
+  test('the verification record stays small after thousands of reads', async () => {
     const { record, vault } = await createRecords();
     const key = await record(
       1,

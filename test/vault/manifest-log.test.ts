@@ -31,29 +31,35 @@ const damages: [string, (sealed: Uint8Array) => Uint8Array][] = [
 ];
 
 describe('a damaged newest manifest, with', () => {
-  test.each(damages)('%s no run starts, and the remedy fixes it', async (_, damaged) => {
-    const { vault, sealed } = await twoSets();
-    vault.objects.set(HEAD, damaged(sealed));
-    const before = [...vault.objects.keys()];
-    const refused = await createToySteps({ vault, keys }, buildToyRun('three'))
-      .claim()
-      .catch((error: unknown) => error);
-    expect(refused).toBeInstanceOf(ChainDamaged);
-    expect(refused).toMatchObject({ kind: 'violation', message: expect.stringContaining(sha256(sealed)) });
-    expect([...vault.objects.keys()]).toEqual(before);
-    vault.objects.set(HEAD, sealed);
-    expect(await runToyBackup({ vault, keys }, 'three')).toMatchObject({ set: 'toy-1/3', verdict: 'proven' });
-  });
+  test.each(damages)(
+    'a damaged newest manifest (%s) stops backups from starting, and the remedy fixes it',
+    async (_, damaged) => {
+      const { vault, sealed } = await twoSets();
+      vault.objects.set(HEAD, damaged(sealed));
+      const before = [...vault.objects.keys()];
+      const refused = await createToySteps({ vault, keys }, buildToyRun('three'))
+        .claim()
+        .catch((error: unknown) => error);
+      expect(refused).toBeInstanceOf(ChainDamaged);
+      expect(refused).toMatchObject({ kind: 'violation', message: expect.stringContaining(sha256(sealed)) });
+      expect([...vault.objects.keys()]).toEqual(before);
+      vault.objects.set(HEAD, sealed);
+      expect(await runToyBackup({ vault, keys }, 'three')).toMatchObject({ set: 'toy-1/3', verdict: 'proven' });
+    },
+  );
 
-  test.each(damages)('%s no backup is stored if the log was damaged during the run', async (_, damaged) => {
-    const { vault, sealed } = await twoSets();
-    const steps = createToySteps({ vault, keys }, buildToyRun('three'));
-    await steps.claim();
-    await steps.capture();
-    vault.objects.set(HEAD, damaged(sealed));
-    await expect(steps.seal()).rejects.toThrow(ChainDamaged);
-    expect([...vault.objects.keys()].filter((key) => key.includes('/manifests/00000003'))).toEqual([]);
-  });
+  test.each(damages)(
+    'a manifest that is damaged during a run (%s) keeps the new backup from being stored',
+    async (_, damaged) => {
+      const { vault, sealed } = await twoSets();
+      const steps = createToySteps({ vault, keys }, buildToyRun('three'));
+      await steps.claim();
+      await steps.capture();
+      vault.objects.set(HEAD, damaged(sealed));
+      await expect(steps.seal()).rejects.toThrow(ChainDamaged);
+      expect([...vault.objects.keys()].filter((key) => key.includes('/manifests/00000003'))).toEqual([]);
+    },
+  );
 
   test('a backup is not run again because of a flipped bit in its manifest', async () => {
     const { vault, sealed } = await twoSets();
@@ -73,7 +79,7 @@ describe('the identity of a node', () => {
     ledger: buildReading('ledger', 'end', 7),
   };
 
-  test('is compared with the newest backup that records it, until it is changed on purpose', async () => {
+  test('a node’s identity is compared with the newest backup that records it, until it is changed on purpose', async () => {
     const vault = new MemoryVault();
     const fixture = { vault, keys };
     await runToyBackup(fixture, 'a', {}, as('PAR::a'));

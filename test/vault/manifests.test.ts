@@ -4,7 +4,7 @@ import { requireSetBySelector } from '../../src/vault/manifests.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
-test('an ambiguous name lists the matching backups of both nodes', async () => {
+test('an ambiguous backup name lists the matching backups of both nodes', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const node of ['toy-1', 'toy-2'])
     await runToyBackup(fixture, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });
@@ -17,7 +17,7 @@ test('an ambiguous name lists the matching backups of both nodes', async () => {
   expect(await requireSetBySelector(fixture.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
 });
 
-test('a wrong name does not make the vault look empty', async () => {
+test('a wrong backup name does not make the vault look empty', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   await runToyBackup(fixture, '2026-11-01T00:00:00Z');
   await expect(requireSetBySelector(fixture.vault, 'latest', 'toy-9')).rejects.toMatchObject({

@@ -28,7 +28,7 @@ function filled(numbers: readonly number[]) {
   return { vault, listings: () => listings };
 }
 
-test('the highest number is found, whatever was seen before and whatever is missing', async () => {
+test('the highest document number is found, whatever was seen before and whatever is missing', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 3000 }), { maxLength: 40 });
   await fc.assert(
     fc.asyncProperty(numbers, fc.integer({ min: 0, max: 3100 }), async (some, near) => {
@@ -38,7 +38,7 @@ test('the highest number is found, whatever was seen before and whatever is miss
   );
 });
 
-test('the search also finds the highest possible number, and ends there', async () => {
+test('the search for the newest document also finds the highest possible number, and ends there', async () => {
   for (const some of [[99_999_999], [1, 90_000_000], [7, 99_999_998, 99_999_999]]) {
     expect(await findNewestNumber(filled(some).vault, numbered)).toBe(Math.max(...some));
   }

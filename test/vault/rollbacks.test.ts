@@ -72,7 +72,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await node.listKept()).toEqual(kept);
   });
 
-  test('keeps the last backup from before, until a person accepts it', async () => {
+  test('the last backup before a ledger rollback is kept until a person accepts the rollback', async () => {
     const { vault, backUp, listKept, expire } = createNode();
     for (const [n, end] of [100, 207, 6, 300].entries()) await backUp(n + 1, at(end));
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([
@@ -86,7 +86,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await verifyVault({ ...options, depth: 'bytes' })).toMatchObject({ status: 'proven', findings: [] });
   });
 
-  test('is detected even if a backup with an unknown position lies between', async () => {
+  test('a ledger rollback is detected even if a backup with an unknown position lies between', async () => {
     const { backUp, listKept } = createNode();
     await backUp(1, at(207));
     await backUp(2, { ...at(0), ledger: { status: 'unknown', reason: 'unclear' } });
@@ -94,7 +94,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('is expected after a restore since the last backup, but not after an earlier one', async () => {
+  test('a ledger rollback is expected after a restore since the last backup, but not after an earlier one', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(207));
     await recordRestore(2);
@@ -118,7 +118,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual(kept);
   });
 
-  test('is not explained by a restore that is dated in the future', async () => {
+  test('a ledger rollback is not explained by a restore that is dated in the future', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await recordRestore(19);
     await backUp(1, at(207));

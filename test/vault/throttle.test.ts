@@ -13,7 +13,7 @@ function fakeTimer() {
 }
 
 describe('a throttled stream', () => {
-  test('never gets ahead of its rate by more than a quarter of a second, however its bytes are cut', async () => {
+  test('a throttled stream never gets more than a quarter of a second ahead of its rate, whatever its chunk sizes', async () => {
     const law = async (size: number, rate: number) => {
       const timer = fakeTimer();
       let sent = 0;
@@ -28,7 +28,7 @@ describe('a throttled stream', () => {
     );
   });
 
-  test('does not make up for a pause of its source by a burst', async () => {
+  test('a throttled stream does not make up for a pause with a burst', async () => {
     const timer = fakeTimer();
     const source = async function* () {
       yield Buffer.alloc(100);
@@ -39,7 +39,7 @@ describe('a throttled stream', () => {
     expect(timer.now()).toBeCloseTo(60_000 + (10_000 / 1000 - 0.25) * 1000, 0);
   });
 
-  test('an abort ends its wait', async () => {
+  test('an abort ends a throttled stream’s wait', async () => {
     const abort = new AbortController();
     const reading = (async () => {
       for await (const _ of throttleStream(splitIntoChunks(Buffer.alloc(10), 5), 0.001, abort.signal));

@@ -57,7 +57,7 @@ describe('sign-in', () => {
     expect((await send('GET', '/api/state', session)).status).toBe(401);
   });
 
-  test('without a session, nothing is read or done', async () => {
+  test('without a session, the console reads and does nothing', async () => {
     const { send, codes, countJobs } = await startApp();
     const ofAnotherConsole = (await startApp()).session;
     for (const headers of [{}, ofAnotherConsole, { authorization: `Bearer ${codes.at(-1)}` }]) {
@@ -77,7 +77,7 @@ describe('a request with a session', () => {
     { origin: 'https://example.com' },
     { origin: 'http://127.0.0.1:3000' },
     { origin: 'null' },
-  ])('is refused with %j', async (foreign) => {
+  ])('a console request is refused with %j', async (foreign) => {
     const { send, session, codes, countJobs } = await startApp();
     const headers = { ...session, ...foreign } as Record<string, string>;
     expect((await send('GET', '/', headers)).status).toBe(403);
@@ -87,7 +87,7 @@ describe('a request with a session', () => {
     expect([await countJobs(), codes.length]).toEqual([0, 2]);
   });
 
-  test('is answered through a tunnel on another port', async () => {
+  test('a console request is answered through a tunnel on another port', async () => {
     const { send, session } = await startApp();
     const headers = { ...session, host: 'localhost:9000', origin: 'http://localhost:9000' };
     expect((await send('POST', '/api/actions', headers, VERIFY)).status).toBe(202);
@@ -108,7 +108,7 @@ describe('a request with a session', () => {
     ['/api/chain-file?node=settlement&seq=1&name=../../format.json', 400],
     ['/api/chain-file?node=validator-1&seq=1&name=participant.dump.age', 400],
     ['/api/views/report?from=2026-11-21&to=2026-11-01', 400],
-  ])('for %s is answered with %d and a remedy', async (path, status) => {
+  ])('a console request for %s is answered with %d and a remedy', async (path, status) => {
     const { send, session } = await startApp();
     const response = await send('GET', path, session);
     expect(response.status).toBe(status);
@@ -124,13 +124,13 @@ describe('a request with a session', () => {
     [{ kind: 'backup', node: 'validator-1' }, 403],
     [{ kind: 'leave' }, 403],
     [{ kind: 'suspend', member: 'a', reason: 'x'.repeat(9000) }, 413],
-  ])('starts no action that is invalid, or needs what the console lacks (%#)', async (action, status) => {
+  ])('the console starts no action that is invalid, or needs what the console lacks (%#)', async (action, status) => {
     const { send, session, countJobs } = await startApp();
     expect((await send('POST', '/api/actions', session, action)).status).toBe(status);
     expect(await countJobs()).toBe(0);
   });
 
-  test('starts no action without --allow-actions', async () => {
+  test('the console starts no action without --allow-actions', async () => {
     const { send, session, countJobs } = await startApp(false);
     const response = await send('POST', '/api/actions', session, VERIFY);
     expect(await response.json()).toMatchObject({ error: { name: 'ActionNotAllowed' } });

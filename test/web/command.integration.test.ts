@@ -16,7 +16,7 @@ test.each([
   [['--member', 'bank-a'], /--api is missing/],
   [['--vault', 's3:/bucket'], /not the address of a vault/],
   [['--vault', 'vault', '--public-key', 'absent.pem'], /absent\.pem/],
-])('console %j does not start', async (args, message) => {
+])('the console does not start with %j', async (args, message) => {
   const { exit, json } = await chain.cli('console', ...args);
   expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(message) } }]);
 });

@@ -118,14 +118,14 @@ describe('sign-in is refused', () => {
     ['another issuer’s token', () => ({ claims: { iss: 'https://evil.example' } }), /"iss"/],
     ['another sign-in’s token', () => ({ claims: { nonce: 'another' } }), /"nonce"/],
     ['a token that another key has signed', () => ({ key: createTokenKey() }), /signature/],
-  ])('by %s', async (_name, forge, reason) => {
+  ])('sign-in is refused by %s', async (_name, forge, reason) => {
     const { signIn, getStatus, log } = await startConsole();
     provider.forge = forge();
     expect([(await signIn('operator')).status, await getStatus('api/state')]).toEqual([403, 401]);
     expect(log).toEqual([expect.stringMatching(reason)]);
   });
 
-  test('with a wrong state, in another browser, after 15 minutes, or with a used code', async () => {
+  test('sign-in is refused with a wrong state, in another browser, after 15 minutes, or with a used code', async () => {
     const { authorize, getStatus, getCookies, wait } = await startConsole();
     const callback = await authorize('operator');
     const cookie = getCookies();
@@ -138,20 +138,20 @@ describe('sign-in is refused', () => {
     expect(await getStatus(callback, {}, { cookie })).toBe(400);
   });
 
-  test('without a role', async () => {
+  test('sign-in is refused without a role', async () => {
     const { signIn, getStatus } = await startConsole();
     expect(await (await signIn('stranger')).text()).toContain('stranger@example.test is neither a viewer nor');
     expect(await getStatus('api/state')).toBe(401);
   });
 
-  test('through forwarding headers, which do not change any address either', async () => {
+  test('forwarding headers neither sign anybody in nor change any address', async () => {
     const { getStatus, follow, authorize } = await startConsole();
     expect(await getStatus('api/state', {}, FORGED)).toBe(401);
     expect(await follow('auth/login', {}, FORGED)).toContain(encodeURIComponent(`${URL_OF_CONSOLE}/auth/callback`));
     expect(await follow(await authorize('viewer'), {}, FORGED)).toBe(`${URL_OF_CONSOLE}/#/`);
   });
 
-  test('with a wrong or missing client secret, which is reported only in the log', async () => {
+  test('sign-in is refused with a wrong or missing client secret, which is reported only in the log', async () => {
     const wrong = await startConsole({ CONSOLE_SECRET: 'wrong' });
     expect([(await wrong.signIn('operator')).status, wrong.log]).toEqual([
       403,
@@ -162,7 +162,7 @@ describe('sign-in is refused', () => {
     expect(missing.log).toEqual([expect.stringMatching(/CONSOLE_SECRET is not set/)]);
   });
 
-  test('while the provider is down, though existing sessions continue and sign-in recovers with it', async () => {
+  test('sign-in is refused while the provider is down, though existing sessions continue and sign-in recovers with it', async () => {
     const { signIn, getStatus, wait } = await startConsole();
     await signIn('viewer');
     provider.isDown = true;

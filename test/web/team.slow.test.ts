@@ -65,7 +65,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     for (const cleanUp of cleanUps.toReversed()) await cleanUp();
   });
 
-  test('backups go on although the provider was down at the start', async () => {
+  test('backups continue although the sign-in provider was down at the start', async () => {
     expect(await waitForLog(/validator-1\/1/)).toBeDefined();
   });
 

@@ -44,7 +44,7 @@ const questions = () =>
     .map(({ args: [{ input }] }) => JSON.parse(Buffer.from(input.Payload as Uint8Array).toString()));
 
 describe('reading a restore test’s RDS instance', () => {
-  test('gets a new password, and is read as soon as that takes effect', async () => {
+  test('a restore test’s RDS instance gets a new password, and is read as soon as that takes effect', async () => {
     const facts = { heights: [{ schema: 'public', status: 'rows', rows: [{ height: '7' }] }] };
     const refused = answer({ errorType: 'WrongPassword', errorMessage: 'no' });
     lambda
@@ -64,7 +64,7 @@ describe('reading a restore test’s RDS instance', () => {
     expect(second.password).toHaveLength(32);
   });
 
-  test('an unreadable copy reports why, and is not retried', async () => {
+  test('an unreadable RDS test instance is reported with the reason, and not retried', async () => {
     lambda.on(InvokeCommand).resolves(answer({ errorType: 'DatabaseNotReadable', errorMessage: 'permission denied' }));
     await expect(read()).rejects.toMatchObject({
       name: 'CopyUnreadable',
@@ -73,7 +73,7 @@ describe('reading a restore test’s RDS instance', () => {
     expect(questions()).toHaveLength(1);
   });
 
-  test('is read while RDS optimizes its storage', async () => {
+  test('a restore test’s RDS instance is read while RDS optimizes its storage', async () => {
     rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus('storage-optimization'));
     lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
     expect(await read()).toEqual({});
@@ -82,7 +82,7 @@ describe('reading a restore test’s RDS instance', () => {
   // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
   const refusal = (name: string) => Object.assign(new Error('The function is not ready'), { name });
 
-  test('is read even if the reader Lambda is inactive and needs minutes to start', async () => {
+  test('a restore test’s RDS instance is read even if the reader Lambda is inactive and needs minutes to start', async () => {
     let calls = 0;
     lambda.on(InvokeCommand).callsFake(() => {
       calls += 1;
@@ -92,7 +92,7 @@ describe('reading a restore test’s RDS instance', () => {
     expect(await read()).toEqual({});
   });
 
-  test('fails with a reason if the reader Lambda never starts', async () => {
+  test('a restore test on RDS fails with a reason if the reader Lambda never starts', async () => {
     lambda.on(InvokeCommand).rejects(refusal('ResourceConflictException'));
     await expect(read()).rejects.toMatchObject({
       name: 'CopyUnreadable',
@@ -100,7 +100,7 @@ describe('reading a restore test’s RDS instance', () => {
     });
   });
 
-  test('is not read again if the reader Lambda may already have run', async () => {
+  test('a restore test’s RDS instance is not read again if the reader Lambda may already have run', async () => {
     lambda.on(InvokeCommand).rejects(refusal('TimeoutError'));
     await expect(read()).rejects.toMatchObject({ name: 'CopyUnreadable' });
     expect(questions()).toHaveLength(1);
@@ -119,7 +119,7 @@ describe('reading a restore test’s RDS instance', () => {
     },
   );
 
-  test('fails if the new password never takes effect', async () => {
+  test('a restore test on RDS fails if the instance’s new password never takes effect', async () => {
     lambda.on(InvokeCommand).resolves(answer({ errorType: 'WrongPassword', errorMessage: 'no' }));
     await expect(read()).rejects.toMatchObject({ name: 'CopyUnreadable' });
   });

@@ -28,14 +28,14 @@ const allowing = (hole: (request: S3Request) => boolean) => {
 };
 
 describe('the check of a member’s bucket', () => {
-  test('passes a bucket that only lets us add, and leaves a timestamped test object', async () => {
+  test('a member’s bucket passes the check if we can only add objects, and gets a timestamped test object', async () => {
     expect(await check()).toEqual([]);
     expect(String(fixture.held(CANARY))).toContain(NOW.toISOString());
     expect([...fixture.fake.memory.objects.keys()]).toEqual([CANARY, ...FIRST].map((key) => PREFIX + key));
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('passes a bucket with default Object Lock, and hides no object there', async () => {
+  test('a bucket with default Object Lock passes the check, unless its objects can be overwritten', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await check()).toEqual([]);
     fixture.fake.memory.allows = () => true;
@@ -56,14 +56,14 @@ describe('the check of a member’s bucket', () => {
       ({ operation, key }) => operation === 'CreateMultipartUpload' && key.startsWith(PREFIX.slice(0, -1)),
       'WIDE_OPEN',
     ],
-  ])('reports a bucket that lets us %s', async (_, hole, name) => {
+  ])('the bucket check reports a bucket that lets us %s', async (_, hole, name) => {
     allowing(hole);
     const faults = await check();
     expect(faults).toMatchObject([{ name, remedy: expect.stringContaining('members policy') }]);
     expect([...fixture.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('copies from the vault like a delivery, and reports a bucket that refuses it', async () => {
+  test('the bucket check copies from the vault like a delivery, and reports a bucket that refuses it', async () => {
     const copying = { source: fixture.source };
     expect(await check(copying)).toEqual([]);
     expect(fixture.seen('CompleteMultipartUpload')).toEqual([]);
@@ -77,7 +77,7 @@ describe('the check of a member’s bucket', () => {
     expect(await check(copying)).toEqual([]);
   });
 
-  test('reports all problems at once', async () => {
+  test('the bucket check reports all problems at once', async () => {
     fixture.fake.memory.allows = () => true;
     expect(await names()).toEqual(['OVERWRITABLE', 'DELETABLE', 'WIDE_OPEN']);
     // Aborted, where we may.
@@ -85,7 +85,7 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'stops without a retry when aborted at %s',
+    'the bucket check stops without a retry when aborted at %s',
     async (operation) => {
       const end = new AbortController();
       const reason = new Error('Ctrl-C');
@@ -97,7 +97,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('counts only HTTP 403 as a refusal', async () => {
+  test('the bucket check counts only HTTP 403 as a refusal', async () => {
     fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
@@ -117,7 +117,7 @@ describe('the check of a member’s bucket', () => {
       'ANOTHER_KEY',
     ],
     ['that encrypts not at all', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
-  ])('reports a bucket %s', async (_, harm, name) => {
+  ])('the bucket check reports a bucket %s', async (_, harm, name) => {
     harm();
     expect(await names()).toEqual([name]);
   });
@@ -127,12 +127,12 @@ describe('the check of a member’s bucket', () => {
     [{ bucket: 'bank.a' }, 'BAD_NAME'],
     [{ bucket: '169.254.169.254' }, 'BAD_NAME'],
     [{ kmsKey: 'arn:aws:kms:eu-central-1:999999999999:key/ours' }, 'ANOTHER_KEY'],
-  ])('checking %j makes no request', async (more, name) => {
+  ])('the bucket check rejects the invalid destination %j without a request', async (more, name) => {
     expect(await names(more)).toEqual([name]);
     expect(fixture.fake.log).toEqual([]);
   });
 
-  test('accepts a server that reports no encryption only if the operator allows it', async () => {
+  test('the bucket check accepts a server that reports no encryption only if the operator allows it', async () => {
     fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
     fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
@@ -141,19 +141,19 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'an unreachable server (%s) gives no verdict',
+    'the bucket check gives no verdict if the server is unreachable (%s)',
     async (operation) => {
       fixture.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
       await expect(check()).rejects.toMatchObject({ name: 'MemberUnavailable' });
     },
   );
 
-  test('does not blame the member if our own credentials are refused', async () => {
+  test('the bucket check does not blame the member if our own credentials are refused', async () => {
     fixture.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
     await expect(check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });
 
-  test('sends the expected bucket owner with every request', async () => {
+  test('the bucket check sends the expected bucket owner with every request', async () => {
     await check();
     expect(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).toEqual(
       fixture.fake.log.map(() => OWNER),
@@ -177,7 +177,7 @@ describe('a host name that does not resolve, as for a wrong Region', () => {
     return { client, region: 'eu-nowhere-9' };
   };
 
-  test('is reported with a fix if the member’s bucket was never reached', async () => {
+  test('a host name that does not resolve is reported with a fix if the bucket was never reached', async () => {
     expect(await check(unresolved('ENOTFOUND'))).toMatchObject([
       {
         name: 'NOT_REACHED',
@@ -187,7 +187,7 @@ describe('a host name that does not resolve, as for a wrong Region', () => {
     ]);
   });
 
-  test('is a temporary error if the bucket was reached before, or DNS is down', async () => {
+  test('a host name that does not resolve is a temporary error if it resolved before, or DNS is down', async () => {
     const away = { name: 'MemberUnavailable' };
     await expect(check({ ...unresolved('ENOTFOUND'), wasSound: true })).rejects.toMatchObject(away);
     await expect(check(unresolved('EAI_AGAIN'))).rejects.toMatchObject(away);
@@ -198,17 +198,17 @@ describe('a bucket that passed an earlier check', () => {
   beforeEach(async () => void (await check()));
   const again = () => check({ wasSound: true });
 
-  test('passes again while the first check’s test object is there', async () => {
+  test('a bucket passes the check again while the first check’s test object is still there', async () => {
     expect(await again()).toEqual([]);
     expect(await again()).toEqual([]);
   });
 
-  test('is reported if it was emptied or recreated since', async () => {
+  test('a bucket that was emptied or recreated since its last check is reported', async () => {
     empty();
     expect(await again()).toMatchObject([{ name: 'EMPTIED', remedy: expect.stringContaining('again') }]);
   });
 
-  test('is reported together with all other problems', async () => {
+  test('an emptied bucket is reported together with its other problems', async () => {
     empty();
     allowing(({ operation }) => operation === 'DeleteObject');
     expect((await again()).map(({ name }) => name)).toEqual(['EMPTIED', 'DELETABLE']);

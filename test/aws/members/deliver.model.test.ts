@@ -257,7 +257,7 @@ async function wholeRun(s3: MembersOnS3, history: Stages, name: string, random: 
 const binary = findVersitygw();
 if (binary === undefined) {
   describe.skip('delivery on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('reaches everybody', () => {});
+    test('skipped: delivery to buckets needs versitygw', () => {});
   });
 } else {
   describe('delivery to buckets of ten other accounts, on a real S3 server over a faulty connection', () => {
@@ -267,7 +267,7 @@ if (binary === undefined) {
     });
     afterAll(() => s3?.[Symbol.asyncDispose]());
 
-    test(`brings everybody everything, and the hijacked one nothing, in ${seeds.length} seeded runs`, async () => {
+    test(`every member gets every file and a hijacked bucket gets none, in ${seeds.length} seeded runs`, async () => {
       const history = await historyOf([[4], [2], [2]], 4);
       for (const seed of seeds) {
         await wholeRun(s3, history, `run-${seed}`, createSeededRandom(seed)).catch((cause: unknown) => {

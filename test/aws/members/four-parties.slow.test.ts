@@ -56,7 +56,7 @@ async function heldBy(fixture: FourParties, member: MemberName): Promise<Map<str
 
 if (binary === undefined) {
   describe.skip('four parties on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('each party sees only its own objects', () => {});
+    test('skipped: the test of four accounts needs versitygw', () => {});
   });
 } else {
   for (const copies of [false, true]) {
@@ -130,7 +130,7 @@ if (binary === undefined) {
       expect((await deliverOrThrow(ports, members)).map(({ objects }) => objects)).toEqual([0, 0, 0]);
     });
 
-    test('our role can neither read, list nor delete at a member', async () => {
+    test('the delivery role cannot read, list or delete in a member’s bucket', async () => {
       for (const [Bucket, name] of NAMES.map((each) => [each, each] as const)) {
         const Key = `${prefixOf(name)}mine`;
         await fixture.members[name].client.send(new PutObjectCommand({ Bucket, Key, Body: 'mine' }));
@@ -151,7 +151,7 @@ if (binary === undefined) {
       }
     });
 
-    test('our role can add nothing outside of its prefix', async () => {
+    test('the delivery role cannot write outside its prefix', async () => {
       await allDenied(
         fixture.ours,
         [

@@ -22,7 +22,7 @@ const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
 const inParts = () => createS3Destination({ ...fixture.options, partsFrom: 5 }, fixture.clock);
 
 describe('a response that is lost after the object was created', () => {
-  test('after a single upload, only the object’s existence is known', async () => {
+  test('if the response to a single-part upload is lost, the object is only known to exist', async () => {
     fixture.fake.plan('PutObject', 'drop after');
     expect(await put(fixture.streaming)).toEqual({ outcome: 'there' });
     expect(fixture.held(KEY)).toEqual(body);
@@ -31,14 +31,14 @@ describe('a response that is lost after the object was created', () => {
   test.each([
     ['an upload', () => put(inParts())],
     ['a copy', () => put(fixture.copying)],
-  ])('%s is recognized as ours because its multipart upload is gone', async (_, send) => {
+  ])('after a lost response, %s is recognized as ours because its multipart upload is gone', async (_, send) => {
     // S3 may look at the key first, and say that it is taken.
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     expect(await send()).toEqual({ outcome: 'written', encryption: 'AES256' });
   });
 
-  test('a small object that claims its key is also recognized as ours', async () => {
+  test('after a lost response, a small object that was written as a claim is also recognized as ours', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     const claim: Deliverable = { ...item, asClaim: true };
@@ -55,7 +55,7 @@ describe('a response that is lost after the object was created', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('is distinguished from a key that existed before the first try', async () => {
+  test('an object whose response was lost is told apart from one that existed before the first try', async () => {
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });

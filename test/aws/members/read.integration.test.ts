@@ -37,7 +37,7 @@ test('read permission is probed with a test object, and the probe can be repeate
   expect(new Set(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).size).toBe(1);
 });
 
-test('a test object with other content is not ours', async () => {
+test('a test object with unexpected content is not accepted as ours', async () => {
   await mayRead();
   const [key = ''] = fixture.fake.log.map((request) => request.key);
   fixture.lay(key, Buffer.from('other words'));

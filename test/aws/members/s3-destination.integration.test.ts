@@ -84,7 +84,7 @@ async function refusalOf(work: Promise<unknown>): Promise<MemberRefused> {
 }
 
 describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
-  test('a put reports how it was stored, and sends only owner, condition and encryption headers', async () => {
+  test('a write reports how the object was stored, and sends only owner, condition and encryption headers', async () => {
     const { fake } = fixture;
     const stored = await send();
     expect(stored).toEqual({
@@ -131,7 +131,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['a server in trouble', { status: 500, code: 'InternalError' }],
     ['a success that holds an error', { status: 200, code: 'InternalError' }],
     ['a cut connection', 'drop'],
-  ])('a put is retried after %s', async (__, fault) => {
+  ])('a write to a member’s bucket is retried after %s', async (__, fault) => {
     fixture.fake.plan(commit, fault, 2);
     expect(await send()).toMatchObject({ outcome: 'written' });
     // Full jitter: at most so much.
@@ -143,7 +143,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     ['a storm of 503', { status: 503, code: 'SlowDown' }],
     ['successes that hold errors', { status: 200, code: 'InternalError' }],
     ['cut connections', 'drop'],
-  ])('a put that only gets %s fails as unavailable, and leaves nothing', async (__, fault) => {
+  ])('a write to a member’s bucket that only gets %s fails as unavailable, and leaves nothing', async (__, fault) => {
     fixture.fake.plan(commit, fault, 6);
     await expect(send()).rejects.toBeInstanceOf(MemberUnavailable);
     expect(fixture.seen(commit)).toHaveLength(6);
@@ -193,7 +193,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect([...fixture.fake.memory.objects.keys()].filter((each) => each.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('a put is refused if S3 encrypts it with another key than agreed', async () => {
+  test('a write is refused if S3 encrypts it with another key than agreed', async () => {
     fixture.fake.memory.encrypts = () => ({
       'x-amz-server-side-encryption': 'aws:kms',
       'x-amz-server-side-encryption-aws-kms-key-id': OURS_KEY,
@@ -202,7 +202,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(fault).toMatchObject({ name: 'ANOTHER_KEY', message: expect.stringContaining(OURS_KEY) });
   });
 
-  test('makes no request for an invalid name', async () => {
+  test('an invalid object name is rejected without a request to S3', async () => {
     const options = { ...fixture.options, bucket: 'bank-222222222222-eu-central-1-an' };
     fixture.streaming = createS3Destination(options, fixture.clock);
     fixture.copying = createS3Destination({ ...options, source: fixture.source }, fixture.clock);
@@ -410,7 +410,7 @@ test('an unreadable success response is treated as a lost response', async () =>
 });
 
 describe('the policy of the member', () => {
-  test('a permission revoked during delivery fails it, and delivered files stay', async () => {
+  test('delivery fails if a permission is revoked midway, and delivered files stay', async () => {
     await put(fixture.streaming);
     fixture.fake.memory.allows = () => false;
     expect((await refusalOf(put(fixture.streaming, { ...item, key: 'chain/consortium/next' }))).fault.name).toBe(

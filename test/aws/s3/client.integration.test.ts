@@ -21,14 +21,17 @@ afterEach(async () => {
   await new Promise((done) => server.close(done));
 });
 
-test.each([createS3Client, createMemberS3Client])('%p has a connection for each concurrent call', async (clientOf) => {
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
-  const client = clientOf({ endpoint, region: 'eu-central-1', credentials });
-  const calls = Array.from({ length: TOGETHER }, () => client.send(new HeadObjectCommand({ Bucket: 'b', Key: 'k' })));
-  expect(await Promise.all(calls)).toHaveLength(TOGETHER);
-  client.destroy();
-});
+test.each([createS3Client, createMemberS3Client])(
+  'a client from %p opens a connection for each concurrent call',
+  async (clientOf) => {
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
+    const client = clientOf({ endpoint, region: 'eu-central-1', credentials });
+    const calls = Array.from({ length: TOGETHER }, () => client.send(new HeadObjectCommand({ Bucket: 'b', Key: 'k' })));
+    expect(await Promise.all(calls)).toHaveLength(TOGETHER);
+    client.destroy();
+  },
+);
 
 test.each([
   [{ endpoint: 'http://localhost:7070' }, 'localhost/backups/key'],

@@ -61,7 +61,7 @@ test.each([501, 400])(
 );
 
 test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
-  'a server without %s takes small backups, and fails a retest',
+  'an S3 server without %s accepts small backups, but fails a repeated compatibility test',
   async (name) => {
     otherwise((request, s3) => (request.operation === name ? { status: 501 } : s3(request)));
     expect(await tried()).toBe(true);

@@ -14,7 +14,7 @@ const OTHER = 'chain/consortium/2026-11-01T00:00:00Z-block-0-100000.rlp';
 
 if (binary === undefined) {
   describe.skip('a URL on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('downloads one object', () => {});
+    test('skipped: the download URL test needs versitygw', () => {});
   });
 } else {
   describe('a download URL, on an S3 server that checks signatures', () => {
@@ -43,13 +43,13 @@ if (binary === undefined) {
       return { status: answer.status, text: await answer.text() };
     };
 
-    test('downloads the object or a range of it without credentials', async () => {
+    test('a signed URL downloads the object or a range of it without credentials', async () => {
       const url = await downloads.createDownloadUrl(KEY, 900);
       expect(await get(url)).toEqual({ status: 200, text: 'blocks' });
       expect(await get(url, { headers: { range: 'bytes=2-' } })).toEqual({ status: 206, text: 'ocks' });
     });
 
-    test('cannot be used for another object, for longer, or to write or delete', async () => {
+    test('a signed URL cannot be used for another object, for longer, or to write or delete', async () => {
       const url = new URL(await downloads.createDownloadUrl(KEY, 900));
       const elsewhere = new URL(url);
       elsewhere.pathname = elsewhere.pathname.replace(/\.gz$/, '');
@@ -62,7 +62,7 @@ if (binary === undefined) {
       expect(await get(url)).toMatchObject({ text: 'blocks' });
     });
 
-    test('expires at the stated time', async () => {
+    test('a signed URL expires at the stated time', async () => {
       const url = await downloads.createDownloadUrl(KEY, 1);
       await setTimeout(2500);
       expect((await get(url)).status).toBe(403);

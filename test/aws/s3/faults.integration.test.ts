@@ -75,13 +75,13 @@ async function refusalOf(work: Promise<unknown>): Promise<VaultUnavailable> {
 }
 
 describe('a write whose response is lost', () => {
-  test('succeeds if it took effect, though the retry finds the key taken', async () => {
+  test('a write whose response was lost succeeds if it took effect, though the retry finds the key taken', async () => {
     fake.plan('PutObject', 'drop after');
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
     expect(seen('PutObject')).toHaveLength(2);
   });
 
-  test('has not won if another writer stored the same bytes first', async () => {
+  test('a write whose response was lost fails if another writer stored the same bytes first', async () => {
     fake.plan('PutObject', 'drop');
     fake.onRequest = ({ operation, key }) => {
       if (operation !== 'PutObject' || fake.memory.objects.has(key)) return;
@@ -91,7 +91,7 @@ describe('a write whose response is lost', () => {
     expect(seen('HeadObject')).toHaveLength(1);
   });
 
-  test('when all retries fail, the stored object decides the outcome', async () => {
+  test('when all retries of a write fail, the stored object decides the outcome', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('PutObject', 'drop', RETRIES - 1);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
@@ -101,7 +101,7 @@ describe('a write whose response is lost', () => {
     expect(stored('y')).toBeUndefined();
   });
 
-  test('succeeds if a multipart upload was completed, though the upload is gone', async () => {
+  test('a multipart write whose response was lost succeeds if S3 completed it', async () => {
     fake.plan('CompleteMultipartUpload', 'drop after');
     const written = await createS3Vault(options).writeOnce('big', large());
     expect(written).toMatchObject({ size: 3 * PART });
@@ -110,14 +110,14 @@ describe('a write whose response is lost', () => {
     expect(seen('AbortMultipartUpload')).toHaveLength(0);
   });
 
-  test('leaves no object or parts if it never took effect', async () => {
+  test('a write that never reached S3 leaves no object or parts', async () => {
     fake.plan('CompleteMultipartUpload', 'drop', RETRIES);
     await refusalOf(createS3Vault(options).writeOnce('big', large()));
     expect(fake.memory.objects.size).toBe(0);
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('is not reported as a success if reading it back is denied', async () => {
+  test('a write whose response was lost is not reported as a success if reading it back is denied', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('HeadObject', { status: 403, code: 'AccessDenied' });
     await refusalOf(createS3Vault(options).putOnce('x', hello));
@@ -217,7 +217,7 @@ describe('a stream that breaks', () => {
 });
 
 describe('uploading a large object to S3', () => {
-  test('uploads at most two parts at a time', async () => {
+  test('a large upload sends at most two parts at a time', async () => {
     let most = 0;
     let now = 0;
     fake.onRequest = async ({ operation }) => {
@@ -242,7 +242,7 @@ describe('uploading a large object to S3', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('stops reading its source when a part is refused', async () => {
+  test('a large upload stops reading its source when a part is refused', async () => {
     fake.plan('UploadPart', { status: 403, code: 'AccessDenied' });
     async function* endless(): AsyncGenerator<Uint8Array> {
       yield* large(1);
@@ -251,7 +251,7 @@ describe('uploading a large object to S3', () => {
     expect((await refusalOf(createS3Vault(options).writeOnce('big', endless()))).remedy).toContain('s3:PutObject');
   });
 
-  test('is not uploaded if the key is known to be taken', async () => {
+  test('a large object is not uploaded if its key is known to exist', async () => {
     await createS3Vault(options).putOnce('big', hello);
     await expect(createS3Vault(options).writeOnce('big', large())).rejects.toBeInstanceOf(KeyTaken);
     expect(seen('CreateMultipartUpload')).toHaveLength(0);

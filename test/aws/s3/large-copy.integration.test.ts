@@ -44,7 +44,7 @@ const stored = (): Buffer | undefined => fake.memory.objects.get('second/a/b+c')
 const seen = (operation: Operation) => fake.log.filter((request) => request.operation === operation);
 
 describe('a server-side copy of a large S3 object', () => {
-  test('above a size threshold, copies the object server-side without sending its bytes', async () => {
+  test('an object above the size threshold is copied server-side, without sending its bytes', async () => {
     expect(large().atLeast).toBe(PART);
     expect(await large().copy('a/b+c', digest, never)).toBe(body.length);
     expect(stored()).toEqual(body);
@@ -59,7 +59,7 @@ describe('a server-side copy of a large S3 object', () => {
       .toEqual([0, 0, 0, 0]);
   });
 
-  test('requires both buckets’ owners, an unchanged source and a free destination key', async () => {
+  test('a server-side copy requires both buckets’ owners, an unchanged source and a free destination key', async () => {
     await large().copy('a/b+c', digest, never);
     for (const { headers } of seen('UploadPartCopy')) {
       expect(headers).toMatchObject({
@@ -78,17 +78,17 @@ describe('a server-side copy of a large S3 object', () => {
     expect(stored()).toEqual(body);
   });
 
-  test('is refused, leaving nothing, if the source differs from the manifest', async () => {
+  test('a server-side copy is refused, leaving nothing, if the source differs from the manifest', async () => {
     expect(await large().copy('a/b+c', '0'.repeat(64), never)).toBeUndefined();
     expect(stored()).toBeUndefined();
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('reports a missing source', async () => {
+  test('a server-side copy reports a missing source', async () => {
     await expect(large().copy('none', undefined, never)).rejects.toBeInstanceOf(NoSuchKey);
   });
 
-  test('reports a source that retention removes meanwhile, and leaves nothing', async () => {
+  test('a server-side copy reports a source that retention removes meanwhile, and leaves nothing', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') fake.memory.objects.delete('first/a/b+c');
     };
@@ -96,7 +96,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('is refused if the source is replaced during the copy', async () => {
+  test('a server-side copy is refused if the source is replaced during the copy', async () => {
     const other = Buffer.from(body);
     other[0] = 255;
     fake.onRequest = ({ operation }) => {
@@ -108,7 +108,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(stored()).toBeUndefined();
   });
 
-  test('is refused by checksum if S3 copied other bytes than were read', async () => {
+  test('a server-side copy is refused by checksum if S3 copied other bytes than were read', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation !== 'CompleteMultipartUpload') return;
       for (const { parts } of fake.memory.uploads.values()) parts.set(1, Buffer.alloc(PART));
@@ -117,13 +117,13 @@ describe('a server-side copy of a large S3 object', () => {
     expect(stored()).toBeUndefined();
   });
 
-  test('leaves an existing destination object unchanged', async () => {
+  test('a server-side copy leaves an existing destination object unchanged', async () => {
     await createS3Vault(to).putOnce('a/b+c', Buffer.from('there'));
     await expect(large().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(KeyTaken);
     expect(stored()).toEqual(Buffer.from('there'));
   });
 
-  test('leaves the winner’s object unchanged after losing a race', async () => {
+  test('a server-side copy leaves the winner’s object unchanged after losing a race', async () => {
     fake.onRequest = ({ operation }) => {
       if (operation !== 'CompleteMultipartUpload') return;
       fake.memory.objects.set('second/a/b+c', { body: Buffer.from('theirs'), metadata: {}, modified: new Date() });
@@ -133,12 +133,12 @@ describe('a server-side copy of a large S3 object', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('succeeds even if its last response is lost', async () => {
+  test('a server-side copy succeeds even if its last response is lost', async () => {
     fake.plan('CompleteMultipartUpload', 'drop after');
     expect(await large().copy('a/b+c', digest, never)).toBe(body.length);
   });
 
-  test('an abort ends it with the abort reason, and leaves nothing', async () => {
+  test('an aborted server-side copy fails with the abort reason, and leaves nothing', async () => {
     const ending = new AbortController();
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') ending.abort(new Error('interrupted'));
@@ -167,7 +167,7 @@ describe('a copy of an object that is too large to be read', () => {
     fake.log.length = 0;
   }
 
-  test('continues where it was interrupted, and reads nothing', async () => {
+  test('an interrupted copy of a huge object continues where it stopped, without reading the object', async () => {
     await interrupt();
     expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
     expect(stored()).toEqual(body);
@@ -175,7 +175,7 @@ describe('a copy of an object that is too large to be read', () => {
     expect([seen('GetObject'), fake.memory.uploads.size]).toEqual([[], 0]);
   });
 
-  test('with a changed part is not completed, and the next call starts again', async () => {
+  test('a copy with a changed part is not completed, and the next call starts again', async () => {
     await interrupt();
     for (const { parts } of fake.memory.uploads.values()) parts.set(2, Buffer.alloc(PART));
     await expect(huge().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(VaultUnavailable);
@@ -184,7 +184,7 @@ describe('a copy of an object that is too large to be read', () => {
     expect(stored()).toEqual(body);
   });
 
-  test('works even if the bucket does not allow listing uploads', async () => {
+  test('a huge object is copied even if the bucket does not allow listing uploads', async () => {
     fake.memory.allows = ({ operation }) => operation !== 'ListMultipartUploads';
     expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
   });

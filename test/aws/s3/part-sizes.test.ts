@@ -5,7 +5,7 @@ const GIB = 1024 ** 3;
 
 describe('the parts of a copy', () => {
   test.each([1, 512 * 1024 ** 2, 512 * 1024 ** 2 + 1, 5 * GIB, 5 * GIB + 1, 5e12, 50e12 - 1, 50e12, 10_000 * 5 * GIB])(
-    'the parts of %d bytes cover it in order, at most 10,000 of at most 5 GiB',
+    'the parts of a %d-byte copy cover it in order: at most 10,000, each at most 5 GiB',
     (size) => {
       const parts = splitIntoParts(size);
       expect(parts.length).toBeLessThanOrEqual(10_000);
@@ -21,13 +21,13 @@ describe('the parts of a copy', () => {
     },
   );
 
-  test('parts are 512 MiB as long as that is enough', () => {
+  test('a multipart copy uses 512 MiB parts unless the object is too large for that', () => {
     expect(splitIntoParts(5 * GIB)).toHaveLength(10);
     expect(splitIntoParts(512 * 1024 ** 2)).toHaveLength(1);
     expect(splitIntoParts(512 * 1024 ** 2 + 1)).toHaveLength(2);
   });
 
-  test.each([0, -1, Number.NaN, 10_000 * 5 * GIB + 1])('%d bytes have no parts', (size) => {
+  test.each([0, -1, Number.NaN, 10_000 * 5 * GIB + 1])('an object of %d bytes cannot be split into parts', (size) => {
     expect(() => splitIntoParts(size)).toThrow(RangeError);
   });
 });

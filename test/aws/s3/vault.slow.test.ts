@@ -21,7 +21,7 @@ const Bucket = 'vault-under-test';
 
 if (binary === undefined) {
   describe.skip('a bucket on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('behaves like a vault', () => {});
+    test('skipped: the S3 vault tests need versitygw', () => {});
   });
 } else {
   behavesLikeAVault('a bucket on versitygw', async () => {
@@ -60,7 +60,7 @@ if (binary === undefined) {
       for (let chunk = 0; chunk < 120; chunk += 1) yield Buffer.alloc(100_000, chunk);
     }
 
-    test('locks each object by its class, small or large', async () => {
+    test('each object gets the Object Lock of its class, whether small or large', async () => {
       const retainUntil = new Date(Date.now() + 3_600_000);
       const lockFor = (key: string) =>
         key.startsWith('manifests/') ? ({ mode: 'GOVERNANCE', retainUntil } as const) : undefined;
@@ -87,7 +87,7 @@ if (binary === undefined) {
       expect(await head('attested/large')).toMatchObject({ ChecksumType: 'FULL_OBJECT', ContentLength: 12_000_000 });
     });
 
-    test('refuses what does not match its checksum', async () => {
+    test('S3 rejects an upload that does not match its checksum', async () => {
       const request = { Bucket, Key: 'wrong', Body: 'hello', ChecksumSHA256: Buffer.alloc(32).toString('base64') };
       await expect(client.send(new PutObjectCommand(request))).rejects.toMatchObject({ name: 'BadDigest' });
     });

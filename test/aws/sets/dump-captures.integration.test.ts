@@ -81,7 +81,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
 };
 
 describe('starting a dump task', () => {
-  test('starts only one task however often it is called, and passes it only names', async () => {
+  test('starting a dump twice runs only one ECS task, which gets only names as input', async () => {
     const handles = [await captures().start(order), await captures().start(order)];
     expect(new Set(handles.map((each) => JSON.parse(each.slice(5)).task)).size).toBe(1);
     expect(ecs.tasks()).toHaveLength(1);
@@ -93,13 +93,13 @@ describe('starting a dump task', () => {
     });
   });
 
-  test('another attempt starts another task', async () => {
+  test('a new backup attempt starts a new ECS task', async () => {
     await captures().start(order);
     await captures().start({ ...order, fence: 2 } as CaptureOrder);
     expect(ecs.tasks()).toHaveLength(2);
   });
 
-  test('finds the task again when the response is lost', async () => {
+  test('the ECS task is found again if the response to starting it is lost', async () => {
     ecs.plan('RunTask', 'lost');
     const handle = await captures().start(order);
     expect(ecs.calls).toEqual(['RunTask', 'RunTask']);
@@ -108,7 +108,7 @@ describe('starting a dump task', () => {
   });
 
   test.each(['RESOURCE:CPU', 'Capacity is unavailable at this time. Please try again later'])(
-    'waits for capacity when ECS says %s, and then fails with a named error',
+    'starting a dump task waits for capacity when ECS says %s, and then fails with a named error',
     async (failure) => {
       ecs.plan('RunTask', { failure }, 2);
       await captures().start(order);
@@ -123,7 +123,7 @@ describe('starting a dump task', () => {
     },
   );
 
-  test('waits when over the vCPU quota, and says which quota to raise', async () => {
+  test('starting a dump task waits when over the vCPU quota, and says which quota to raise', async () => {
     const error = 'ClientException';
     ecs.plan(
       'RunTask',
@@ -136,7 +136,7 @@ describe('starting a dump task', () => {
     });
   });
 
-  test('fails at once on a permanent error', async () => {
+  test('starting a dump task fails at once on a permanent error', async () => {
     ecs.plan('RunTask', { failure: 'AGENT' });
     await expect(captures().start(order)).rejects.toMatchObject({ name: 'DumpTaskRefused' });
     ecs.plan('RunTask', { error: 'AccessDeniedException' });
@@ -144,14 +144,14 @@ describe('starting a dump task', () => {
     expect(pauses).toEqual([]);
   });
 
-  test('refuses to start a second task for one attempt after a redeployment', async () => {
+  test('a second dump task for one attempt is refused after a redeployment', async () => {
     await captures().start(order);
     const started = captures(`${place.taskDefinition}1`).start(order);
     await expect(started).rejects.toMatchObject({ message: expect.stringContaining('ConflictException') });
     expect(ecs.tasks()).toHaveLength(1);
   });
 
-  test('retries a throttled call, and names the service if throttling lasts', async () => {
+  test('starting a dump task retries a throttled call, and names the service if throttling lasts', async () => {
     ecs.plan('RunTask', { error: 'ThrottlingException' });
     await captures().start(order);
     ecs.plan('RunTask', { error: 'ThrottlingException' }, 3);
@@ -164,21 +164,21 @@ describe('waiting for a dump', () => {
   const poll = async (given?: string) => captures().poll(given ?? (await handle()), 0);
   const stopped = { lastStatus: 'STOPPED', stopCode: 'EssentialContainerExited', stoppedReason: 'OutOfMemoryError' };
 
-  test('shows progress from the newest heartbeat', async () => {
+  test('polling a dump task shows progress from the newest heartbeat', async () => {
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 0 } });
     await writeHeartbeat(vault, of, 1, new Date(), 5);
     await writeHeartbeat(vault, of, 2, new Date(), 700);
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 700 } });
   });
 
-  test('polls less often the longer the dump takes', async () => {
+  test('a dump task is polled less often the longer it takes', async () => {
     const given = await handle();
     expect(await poll(given)).toMatchObject({ lookAgainSeconds: 15 });
     minutes = 10;
     expect(await poll(given)).toMatchObject({ lookAgainSeconds: 150 });
   });
 
-  test('finishes from the result in the vault, even if ECS has forgotten the task', async () => {
+  test('polling a dump task finishes from the result in the vault, even if ECS has forgotten the task', async () => {
     const given = await handle();
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await vault.putOnce(KEY, Buffer.from('dump'));
@@ -187,7 +187,7 @@ describe('waiting for a dump', () => {
     expect(await captures().finish(forgotten)).toEqual(captured());
   });
 
-  test('reports the failure of the task by its name, message and remedy', async () => {
+  test('polling a dump task reports the failure of the task by its name, message and remedy', async () => {
     const failure = { name: 'WrongPassword', message: 'db refuses backup', remedy: 'Correct the secret.' };
     await writeDumpResult(vault, of, { status: 'failed', ...failure });
     await expect(poll()).rejects.toMatchObject({
@@ -203,13 +203,13 @@ describe('waiting for a dump', () => {
     [{ ...stopped, containers: [{ exitCode: 0 }] }, 'DumpTaskStopped', 'exit code 0'],
     [{ ...stopped, stoppedReason: 'Capacity is unavailable at this time' }, 'NoTaskCapacity', 'no capacity'],
     [{ lastStatus: 'HIBERNATING' }, 'DumpTaskUnknown', 'HIBERNATING'],
-  ])('a task that is %j fails as %s', async (taskState, name, message) => {
+  ])('a dump task that is %j fails as %s', async (taskState, name, message) => {
     const given = await handle();
     ecs.say(taskState);
     await expect(poll(given)).rejects.toMatchObject({ name, message: expect.stringContaining(message) });
   });
 
-  test('an unknown task is a failure, and is not waited for', async () => {
+  test('a dump task that ECS does not know is a failure, and is not waited for', async () => {
     const given = (await handle()).replace('task/dumps/0', 'task/dumps/9');
     // ECS may take so long to know a task that it has started.
     minutes = 4;
@@ -218,7 +218,7 @@ describe('waiting for a dump', () => {
     await expect(poll(given)).rejects.toMatchObject({ name: 'DumpTaskUnknown', kind: 'unknown' });
   });
 
-  test('gives up on a task after 15 minutes without a heartbeat', async () => {
+  test('a dump task is given up after 15 minutes without a heartbeat', async () => {
     const given = await handle();
     minutes = 14;
     await poll(given);
@@ -234,7 +234,7 @@ describe('waiting for a dump', () => {
     await expect(poll(given)).rejects.toMatchObject({ message: expect.stringContaining('no sign of life for 1') });
   });
 
-  test('retries a throttled call', async () => {
+  test('polling a dump task retries a throttled call', async () => {
     const given = await handle();
     ecs.plan('DescribeTasks', { error: 'ThrottlingException' }, 2);
     expect(await poll(given)).toMatchObject({ ended: false });
@@ -244,7 +244,7 @@ describe('waiting for a dump', () => {
 describe('finishing a dump task', () => {
   const finish = async () => captures().finish(await captures().start(order));
 
-  test('fails if the result, or a file that it names, is missing', async () => {
+  test('finishing a dump task fails if the result, or a file that it names, is missing', async () => {
     await expect(finish()).rejects.toThrow('left no result');
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await expect(finish()).rejects.toThrow('not in the vault');
@@ -252,12 +252,12 @@ describe('finishing a dump task', () => {
     await expect(finish()).rejects.toThrow('with 4 bytes');
   });
 
-  test('refuses a result that names another task’s files', async () => {
+  test('finishing a dump task refuses a result that names another task’s files', async () => {
     await writeDumpResult(vault, of, { status: 'captured', captured: captured(`${order.prefix}validator-app.dump`) });
     await expect(finish()).rejects.toThrow('not its own');
   });
 
-  test('refuses a result that was moved here from another attempt', async () => {
+  test('finishing a dump task refuses a result that was moved here from another attempt', async () => {
     const other = { ...of, fence: 2 } as typeof of;
     await writeDumpResult(vault, other, { status: 'captured', captured: captured() });
     const moved = await vault.get(getTaskResultKey(other, 'participant'));
@@ -265,7 +265,7 @@ describe('finishing a dump task', () => {
     await expect(finish()).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('refuses a handle that did not come from a start', async () => {
+  test('finishing a dump task rejects a handle that no start call returned', async () => {
     const ends = combineCaptureTrackers({
       dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }),
     });

@@ -71,7 +71,7 @@ const captures = () => {
 };
 
 describe('backing up a component in a Lambda', () => {
-  test('finish within the start step, and pass their result on in the handle', async () => {
+  test('a backup inside a Lambda finishes within the start step, and returns its result in the handle', async () => {
     const handle = await captures().start(order('identities'));
     const later = combineCaptureTrackers(ends);
     expect(await later.poll(handle, 0)).toEqual({ ended: true, progress: { bytes: SENTINEL.length } });
@@ -83,7 +83,7 @@ describe('backing up a component in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('leaves no secret in the handle, and binds the stored file to its location', async () => {
+  test('a backup inside a Lambda leaves no secret in the handle, and binds the stored file to its location', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -116,7 +116,7 @@ describe('backing up a component in a Lambda', () => {
     await expect(source.start?.(order('identities'))).rejects.toMatchObject({ name: 'KmsUnavailable' });
   });
 
-  test('refuses a database, and says what to do instead', async () => {
+  test('a Lambda refuses to dump a database, and says what to do instead', async () => {
     await expect(captures().start(order('participant'))).rejects.toMatchObject({
       name: 'NotInLambda',
       message: expect.stringContaining('postgres://db/participant'),
@@ -124,11 +124,11 @@ describe('backing up a component in a Lambda', () => {
     });
   });
 
-  test('refuses a handle that did not come from a start', async () => {
+  test('a Lambda rejects a capture handle that no start call returned', async () => {
     await expect(combineCaptureTrackers(ends).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
-  test('refuse a component that is not deployed', async () => {
+  test('a Lambda refuses to back up a component that is not deployed', async () => {
     await expect(captures().start(order('wallet'))).rejects.toMatchObject({ name: 'NotInLambda' });
   });
 });
@@ -168,7 +168,7 @@ describe('a component’s source on AWS', () => {
     ['plain HTTP', { url: 'http://validator.example.com', auth }],
     ['a secret in place of its name', { url: 'https://v.example.com', auth: { ...auth, clientSecretArn: 'hunter2' } }],
     ['an unknown key', { url: 'https://v.example.com', auth: { ...auth, clientSecret: 'hunter2' } }],
-  ])('is refused with %s', (_, identities) => {
+  ])('a component’s source on AWS is refused with %s', (_, identities) => {
     expect(CaptureSources.safeParse({ node: { identities: { identities } } }).success).toBe(false);
   });
 });

@@ -22,7 +22,7 @@ function fakeWith() {
 }
 
 describe('storeCandidateSecretVersion', () => {
-  test('leaves the placeholder current, and makes the identities only a candidate', async () => {
+  test('new identities are stored as a candidate version of the secret, and the placeholder stays current', async () => {
     const fake = createFakeSecretsManager();
     fake.add(secretId, PLACEHOLDER);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -34,7 +34,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(gunzipSync(Buffer.from(gzip, 'base64'))).toEqual(body);
   });
 
-  test('puts the placeholder first into a secret without a version', async () => {
+  test('a secret without any version gets the placeholder first', async () => {
     const fake = createFakeSecretsManager();
     fake.addEmpty(secretId);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -54,7 +54,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, first.versionId)).toEqual([]);
   });
 
-  test('each attempt stores its own version, so that A, B, A gives three', async () => {
+  test('each attempt stores its own secret version, even if the content repeats an earlier one', async () => {
     const fake = fakeWith();
     const ids = new Set<string>();
     for (const [fence, bytes] of [body, Buffer.from('B'), body].entries()) {
@@ -137,7 +137,7 @@ describe('storeCandidateSecretVersion', () => {
 });
 
 describe('promoting a secret’s candidate version', () => {
-  test('moves AWSCURRENT to the candidate, keeps the one before, and may be repeated', async () => {
+  test('promoting a candidate moves AWSCURRENT to it, keeps the previous version, and can be repeated', async () => {
     const fake = fakeWith();
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     await promoteSecretVersion(fake.client, stored);
@@ -148,7 +148,7 @@ describe('promoting a secret’s candidate version', () => {
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('is refused if another version has become current meanwhile', async () => {
+  test('a candidate is not promoted if another secret version has become current meanwhile', async () => {
     const fake = fakeWith();
     const one = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     const two = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence: 2 }, body, artifact);

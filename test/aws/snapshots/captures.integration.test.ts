@@ -61,7 +61,7 @@ async function taken(address?: RdsSource) {
 }
 
 describe('an RDS snapshot', () => {
-  test('gets the config’s and the database’s tags, within the limits of RDS', async () => {
+  test('an RDS snapshot gets the config’s and the database’s tags, within the limits of RDS', async () => {
     const many = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n}`, Value: '' }));
     rds.addInstance('ledger', { TagList: [{ Key: 'team', Value: 'db' }, { Key: 'aws:stack', Value: 'x' }, ...many] });
     const ownerTags = { team: 'all', 'cost-center': '7', odd: 'a, b', 'ledgerhold:node': 'other' };
@@ -75,7 +75,7 @@ describe('an RDS snapshot', () => {
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
 
-  test('is requested by name with evidence of its order, polled, and referenced in the vault', async () => {
+  test('an RDS snapshot is requested by name with evidence of its order, polled, and referenced in the vault', async () => {
     const captured = await taken();
     expect(created()).toMatchObject([
       { params: { DBSnapshotIdentifier: ID, DBInstanceIdentifier: 'ledger', Tags: TAGS } },
@@ -125,7 +125,7 @@ describe('an RDS snapshot', () => {
     expect(rds.state.clusterSnapshots.size).toBe(0);
   });
 
-  test('is requested only once despite lost responses, and repeating start or finish changes nothing', async () => {
+  test('an RDS snapshot is requested only once despite lost responses, and repeating start or finish changes nothing', async () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && created().length === 1 ? 'answer lost' : undefined));
     await expect(start()).rejects.toMatchObject({ name: 'RdsUnavailable' });
     pass(5);
@@ -260,7 +260,7 @@ describe('polling an RDS snapshot', () => {
     await expect(ends().finish(handle)).rejects.toMatchObject({ name: 'SnapshotFailed' });
   });
 
-  test('records a warning after 45 minutes without progress, and fails after 4 hours', async () => {
+  test('a snapshot gets a warning after 45 minutes without progress, and fails after 4 hours', async () => {
     rds.state.course = () => (seconds) =>
       seconds < 4 * 3600 - 1 ? { status: 'creating', percent: seconds < 60 ? 0 : 40 } : { status: 'available' };
     const handle = await start();
@@ -288,7 +288,7 @@ describe('evidence that an earlier snapshot came first', () => {
     return EndReceipt.parse({ ...half, ...captured });
   }
 
-  test('the evidence is the earlier snapshot, described as available now', async () => {
+  test('an earlier snapshot that RDS reports as available proves that it came first', async () => {
     const receipt = await predecessor();
     await expect(ends().attest(receipt)).resolves.toBeUndefined();
     expect(rds.log.at(-1)).toMatchObject({ action: 'DescribeDBSnapshots', params: { DBSnapshotIdentifier: ID } });
@@ -298,13 +298,13 @@ describe('evidence that an earlier snapshot came first', () => {
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in a status that nobody knows', () => turned('napping')],
-  ])('a snapshot that is %s is no evidence', async (_, damage) => {
+  ])('a snapshot that is %s does not prove the order', async (_, damage) => {
     const receipt = await predecessor();
     damage();
     await expect(ends().attest(receipt)).rejects.toBeInstanceOf(PredecessorNotEnded);
   });
 
-  test('a snapshot from another reference is no evidence', async () => {
+  test('a snapshot that belongs to another reference does not prove the order', async () => {
     const receipt = await predecessor();
     const key = `${order.prefix}participant.snapshot.json`;
     const { value } = (await readDocument(vault, key, SnapshotReference)) ?? {};

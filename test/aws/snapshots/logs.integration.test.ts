@@ -38,7 +38,7 @@ function remove(kind: 'instance' | 'cluster', id: string, resource: string): voi
 }
 
 describe.each(SOURCES)('the log of an %s', (kind, id) => {
-  test('reaches from creation to a few minutes ago, within its retention period', async () => {
+  test('the point-in-time window runs from creation to a few minutes ago, within the retention period', async () => {
     const born = time;
     time += 3 * DAY;
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({
@@ -49,7 +49,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
-  test('restores a deleted database, the newest of several with that name', async () => {
+  test('a deleted database is restored from its log, using the newest of several with that name', async () => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-back`, place);
     time += DAY;
     remove(kind, id, 'db-old');
@@ -63,7 +63,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect((await runRestoreSteps({ ...target, log }, place)).steps.at(-1)).toBe('done');
   });
 
-  test('a missing log is a named error', async () => {
+  test('a missing RDS log is a named error', async () => {
     const gone = { name: 'SourceUnusable', message: expect.stringContaining('no retained log') };
     await expect(createRestoreWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
     if (kind === 'instance') rds.addInstance(id, { BackupRetentionPeriod: 0 });

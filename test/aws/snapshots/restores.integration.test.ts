@@ -154,7 +154,7 @@ describe('restoring an RDS snapshot', () => {
     expect((await runRestoreSteps(own, place)).steps).toEqual(['taken']);
   });
 
-  test('makes no requests beyond what it creates and describes', async () => {
+  test('an RDS restore makes no requests except to create and describe its own resources', async () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
     rds.log.length = 0;
     await runRestoreSteps(cluster, place);

@@ -48,7 +48,7 @@ const capture = (sources: readonly RdsSource[], between: (progress: string) => P
 const created = () => rds.log.filter(({ action }) => action.startsWith('Create')).map(({ at }) => at.getTime());
 
 describe('servers whose writers are stopped', () => {
-  test('are snapshotted in parallel, and the call returns when all snapshots are available', async () => {
+  test('stopped servers are snapshotted in parallel, and the call returns when all snapshots are available', async () => {
     const messages: string[] = [];
     const captured = await capture([ledger, aurora], async (progress) => void messages.push(progress));
     expect(created()).toEqual([Date.parse('2026-11-01T00:00:00Z'), Date.parse('2026-11-01T00:00:00Z')]);
@@ -62,11 +62,14 @@ describe('servers whose writers are stopped', () => {
     ]);
   });
 
-  test.each([1, 2, 3, 4, 5, 6])('get one snapshot each, even if RDS does not answer call %i', async (silent) => {
-    rds.onCall(() => (rds.log.length === silent ? 'answer lost' : undefined));
-    expect(await capture([ledger])).toHaveLength(1);
-    expect(rds.state.snapshots.size).toBe(1);
-  });
+  test.each([1, 2, 3, 4, 5, 6])(
+    'each server gets exactly one snapshot, even if RDS does not answer call %i',
+    async (silent) => {
+      rds.onCall(() => (rds.log.length === silent ? 'answer lost' : undefined));
+      expect(await capture([ledger])).toHaveLength(1);
+      expect(rds.state.snapshots.size).toBe(1);
+    },
+  );
 
   test('waiting for snapshots stops as soon as something writes', async () => {
     const written = capture([ledger], async () => {
@@ -76,7 +79,7 @@ describe('servers whose writers are stopped', () => {
     expect(time).toBe(Date.parse('2026-11-01T00:01:00Z'));
   });
 
-  test('do not keep the writers stopped for longer than half an hour', async () => {
+  test('waiting for snapshots never keeps the writers stopped for more than half an hour', async () => {
     rds.state.course = () => holdStatus('creating');
     await expect(capture([ledger, aurora])).rejects.toMatchObject({
       name: 'StoppedTooLong',

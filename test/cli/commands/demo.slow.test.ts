@@ -147,7 +147,7 @@ const hasPostgres = () =>
     },
   );
 
-  test('without PostgreSQL or development packages, shows everything but the chain and names what is missing', async () => {
+  test('without PostgreSQL or development packages, the demo runs all but the chain, and names what is missing', async () => {
     const args = [join(installed, 'dist/ledgerhold.js'), 'demo', '--pglite'];
     const { stdout, stderr } = await run(process.execPath, args, {
       cwd: folder,
@@ -166,15 +166,18 @@ const hasPostgres = () =>
     expect(String(firstOutput)).toContain('The console is running');
   });
 
-  test.each([['— history'], ['bank-b stopped']])('ends cleanly when it is interrupted at "%s"', async (moment) => {
-    const child = start(['demo', '--json', '--pglite', '--verbose']);
-    child.stderr.on('data', (text: Buffer) => {
-      if (text.includes(moment)) child.kill('SIGINT');
-    });
-    expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
-    expect(await running()).toEqual([]);
-    expect(await leftovers()).toEqual([]);
-  });
+  test.each([['— history'], ['bank-b stopped']])(
+    'the demo ends cleanly when it is interrupted at "%s"',
+    async (moment) => {
+      const child = start(['demo', '--json', '--pglite', '--verbose']);
+      child.stderr.on('data', (text: Buffer) => {
+        if (text.includes(moment)) child.kill('SIGINT');
+      });
+      expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
+      expect(await running()).toEqual([]);
+      expect(await leftovers()).toEqual([]);
+    },
+  );
 });
 
 /** Leaves room for npm's 4 lines, the chain's 2 further rows, and the 5 lines of the result. */

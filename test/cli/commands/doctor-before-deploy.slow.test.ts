@@ -32,7 +32,7 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
       }),
     );
 
-  test('needs no vault, and names what would make the deployment fail', async () => {
+  test('doctor before deployment needs no vault, and names what would make the deployment fail', async () => {
     const { json, status } = await runDoctor();
     const expected = [
       { check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' },
@@ -56,7 +56,7 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
     );
   });
 
-  test('finds the retained vault of another network, and a key that is being deleted', async () => {
+  test('doctor before deployment finds the retained vault of another network, and a key that is being deleted', async () => {
     const kms = new KMSClient(ministack.connection);
     const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
     const { KeyMetadata } = await kms.send(new CreateKeyCommand({}));

@@ -69,7 +69,7 @@ async function complaints(env: Readonly<Record<string, string>> = {}) {
 }
 
 describe('doctor', () => {
-  test('passes a chain whose nodes agree, and shows the agreed block', async () => {
+  test('doctor passes a chain whose nodes agree, and shows the agreed block', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -83,7 +83,7 @@ describe('doctor', () => {
     );
   });
 
-  test('says how far back a pruned monitor node reaches, and whether that is enough', async () => {
+  test('doctor says how far back a pruned monitor node reaches, and whether that is enough', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -95,7 +95,7 @@ describe('doctor', () => {
     });
   });
 
-  test('reports a validator that was wiped, before and after the first backup', async () => {
+  test('doctor reports a validator that was wiped, before and after the first backup', async () => {
     const monitor = await node();
     const one = await node();
     const wiped = await node();
@@ -114,7 +114,7 @@ describe('doctor', () => {
     expect(after.problems).toMatch(/^fail ConsensusStalled: .*\(chain consortium\)$/m);
   });
 
-  test('distinguishes a monitor node that is behind from one on another chain', async () => {
+  test('doctor distinguishes a monitor node that is behind from one on another chain', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -137,7 +137,7 @@ describe('doctor', () => {
     ['that is no genesis', '[]', 'is not a genesis'],
     ['of another client', '{"config":{"raft":true,"ibft2":{}}}', 'is for besu (config.ibft2)'],
     ['of another network', '{"config":{},"gasLimit":"0x1234567"}', 'belongs to another network: gasLimit'],
-  ])('exits with 2 for a genesis file %s', async (_, text, what) => {
+  ])('doctor exits with 2 for a genesis file %s', async (_, text, what) => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url], 'restore: { genesis: ./genesis.json }');
@@ -145,7 +145,7 @@ describe('doctor', () => {
     expect(await complaints()).toMatchObject({ exit: 2, problems: expect.stringContaining(what) });
   });
 
-  test('counts one node with two addresses once and says so, even if the addresses are secrets', async () => {
+  test('doctor counts one node with two addresses once and says so, even if the addresses are secrets', async () => {
     const monitor = await node();
     const one = await node();
     const twin = `${one.url.replace('127.0.0.1', 'LOCALHOST')}/`;
@@ -177,27 +177,30 @@ describe('a node that requires authentication', () => {
     ['user and password in an address that is a secret', BASIC, '{ env: ADDRESS }'],
     ['user and password beside its address', BASIC, 'URL, auth: { user: app, password: { env: PASSWORD } }'],
     ['a token in a file', 'Bearer s3cret-of-ours', 'URL, auth: { bearer: { file: ./token } }'],
-  ])('is read with %s, and the credentials are not printed', async (_, header, rpc) => {
-    const behind = await node();
-    const one = await node();
-    await using gate = await guarded(behind.url, header);
-    await writeFile(join(cwd, 'token'), 's3cret-of-ours\n');
-    const env = { PASSWORD: 's3cret-of-ours', ADDRESS: gate.origin.replace('//', '//app:s3cret-of-ours@') };
-    await configure(rpc.replace('URL', gate.origin), [one.url]);
-    const messages: string[] = [];
-    for (const args of [['doctor'], ['plan'], ['backup'], ['status'], ['history']]) {
-      const { exit, stdout, stderr } = await cli(args, env);
-      expect([args, exit, exit === 0 ? '' : stdout]).toEqual([args, 0, '']);
-      messages.push(stdout, stderr);
-    }
-    // Refused from now on: the message must not quote what was sent either.
-    await configure(rpc.replace('URL', gate.origin), [one.url], 'confirmations: 1');
-    const wrong = { PASSWORD: 'an0ther-secret', ADDRESS: gate.origin.replace('//', '//app:an0ther-secret@') };
-    await writeFile(join(cwd, 'token'), 'an0ther-secret');
-    const refused = await cli(['backup', '--slot', 'later'], wrong);
-    expect(refused.json()).toMatchObject({ error: { name: 'RpcRefused', remedy: expect.stringContaining('auth') } });
-    expect([...messages, refused.stdout, refused.stderr].join('\n')).not.toMatch(/s3cret|an0ther/);
-  });
+  ])(
+    'a node that requires authentication is read with %s, and the credentials are not printed',
+    async (_, header, rpc) => {
+      const behind = await node();
+      const one = await node();
+      await using gate = await guarded(behind.url, header);
+      await writeFile(join(cwd, 'token'), 's3cret-of-ours\n');
+      const env = { PASSWORD: 's3cret-of-ours', ADDRESS: gate.origin.replace('//', '//app:s3cret-of-ours@') };
+      await configure(rpc.replace('URL', gate.origin), [one.url]);
+      const messages: string[] = [];
+      for (const args of [['doctor'], ['plan'], ['backup'], ['status'], ['history']]) {
+        const { exit, stdout, stderr } = await cli(args, env);
+        expect([args, exit, exit === 0 ? '' : stdout]).toEqual([args, 0, '']);
+        messages.push(stdout, stderr);
+      }
+      // Refused from now on: the message must not quote what was sent either.
+      await configure(rpc.replace('URL', gate.origin), [one.url], 'confirmations: 1');
+      const wrong = { PASSWORD: 'an0ther-secret', ADDRESS: gate.origin.replace('//', '//app:an0ther-secret@') };
+      await writeFile(join(cwd, 'token'), 'an0ther-secret');
+      const refused = await cli(['backup', '--slot', 'later'], wrong);
+      expect(refused.json()).toMatchObject({ error: { name: 'RpcRefused', remedy: expect.stringContaining('auth') } });
+      expect([...messages, refused.stdout, refused.stderr].join('\n')).not.toMatch(/s3cret|an0ther/);
+    },
+  );
 
   test('a password written in the config is refused, and the remedy says where to put it', async () => {
     await configure('http://app:sentinel@127.0.0.1:1', ['http://127.0.0.1:2']);

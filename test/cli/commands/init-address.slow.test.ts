@@ -35,7 +35,7 @@ async function expectProtected(cwd: string, args: string[], env = {}): Promise<s
 }
 
 describeWithPostgres('init with an address', () => {
-  test('protects a Canton participant, and writes nothing after a wrong address or password', async () => {
+  test('init sets up backups for a Canton participant, and writes nothing after a wrong address or password', async () => {
     await using stack = new AsyncDisposableStack();
     const canton = stack.adopt(await startToySynchronizer({ fsync: 'on', full_page_writes: 'on' }), (each) =>
       each.end(),
@@ -57,7 +57,7 @@ describeWithPostgres('init with an address', () => {
     expect(await run(folder.path, ['init', url])).toMatchObject({ status: 2 });
   });
 
-  test('protects a Splice validator, given only its participant’s database and its API', async () => {
+  test('init sets up backups for a Splice validator, given only its participant’s database and its API', async () => {
     await using stack = new AsyncDisposableStack();
     const network = stack.adopt(await startPostgresDemoNetwork(), (each) => each.stop());
     const api = stack.adopt(await startValidatorEndpoint({ participant: network.who, accepts: () => true }), (each) =>
@@ -69,7 +69,7 @@ describeWithPostgres('init with an address', () => {
 });
 
 describeWithGeth('1.17.8', 'init with an address', (binary) => {
-  test('protects a chain', async () => {
+  test('init sets up backups for a chain', async () => {
     await using data = await createTempFolder();
     await using folder = await createTempFolder();
     await using stack = new AsyncDisposableStack();

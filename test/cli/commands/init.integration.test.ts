@@ -23,7 +23,7 @@ const read = (name: string) => readFile(join(cwd, name), 'utf8');
 const readKeys = () => Promise.all(['signing-key.pem', 'public-key.pem', 'identity.txt'].map(read));
 
 describe('init', () => {
-  test('makes keys that fit the config, and that only their owner can read', async () => {
+  test('init makes keys that fit the config, and that only their owner can read', async () => {
     const { stdout } = await init();
     expect(stdout).toMatch(/placeholders in lines \d+, \d+, \d+ of ledgerhold\.yaml/);
     const [, publicKey, identity = ''] = await readKeys();
@@ -34,7 +34,7 @@ describe('init', () => {
     expect(stdout).not.toContain('AGE-SECRET');
   });
 
-  test('uses the keys that exist for a second config', async () => {
+  test('init uses the keys that exist for a second config', async () => {
     await init();
     const before = await readKeys();
     const { json } = await init('-c', 'second.yaml', '--json');
@@ -43,7 +43,7 @@ describe('init', () => {
     expect(await read('second.yaml')).toBe(await read('ledgerhold.yaml'));
   });
 
-  test('keeps the public key of a lost signing key, and says what to do with it', async () => {
+  test('init keeps the public key of a lost signing key, and says what to do with it', async () => {
     const earlier = await generateKeys().signer.publicKeyPem();
     await writeFile(join(cwd, 'public-key.pem'), earlier);
     const { stdout, stderr } = await init();
@@ -52,20 +52,20 @@ describe('init', () => {
     expect(stdout).toMatch(/public-key-\w{8}\.pem +new/);
   });
 
-  test.each(['identity.txt', 'signing-key.pem'])('writes no config if %s has unexpected content', async (name) => {
+  test.each(['identity.txt', 'signing-key.pem'])('init writes no config if %s has unexpected content', async (name) => {
     await writeFile(join(cwd, name), 'mine', { mode: 0o600 });
     expect(await init()).toMatchObject({ exit: 2, stderr: expect.stringContaining(name) });
     expect(await read(name)).toBe('mine');
     expect(await readdir(cwd)).not.toContain('ledgerhold.yaml');
   });
 
-  test('makes no keys if the config exists', async () => {
+  test('init makes no keys if the config exists', async () => {
     await writeFile(join(cwd, 'ledgerhold.yaml'), 'mine');
     expect((await init('--json')).json()).toMatchObject({ code: 'FILE_EXISTS' });
     expect(await readdir(cwd)).toEqual(['ledgerhold.yaml']);
   });
 
-  test.each(['besu', 'geth', 'quorum'])('understands --protocol %s', async (client) => {
+  test.each(['besu', 'geth', 'quorum'])('init understands --protocol %s', async (client) => {
     await init('--protocol', client);
     expect(parseConfig('', await read('ledgerhold.yaml')).nodes).toMatchObject([{ protocol: 'ethereum', client }]);
     expect(await readdir(cwd)).not.toContain('identity.txt');
@@ -119,7 +119,7 @@ describe('placeholders in a generated config', () => {
     'url: http://wallet.localhost/api/validator',
     'url: https://rpc.bank-a.example.com.mybank.ch',
     'folder: /srv/output-the-logs-here',
-  ])('are not found in %s', (text) => {
+  ])('no placeholders are reported in %s', (text) => {
     expect(listPaths(text)).toEqual([]);
   });
 });

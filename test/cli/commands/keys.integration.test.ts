@@ -56,7 +56,7 @@ async function keysIn(file: string): Promise<Keys> {
 }
 
 describe('keys rotate', () => {
-  test('makes a new key, so that trusting either the old or the new one is enough', async () => {
+  test('keys rotate makes a new key, so that trusting either the old or the new one is enough', async () => {
     const { exit, json } = await cli('keys', 'rotate');
     expect({ exit, ...json() }).toMatchObject({ exit: 0, code: 'ENDORSED', signing: 'keyFile: "signing-key-2.pem"' });
     expect((await stat(join(cwd, 'signing-key-2.pem'))).mode & 0o777).toBe(0o600);
@@ -71,7 +71,7 @@ describe('keys rotate', () => {
     expect((await prove(generateKeys().publicKey)).status).toBe('violated');
   });
 
-  test('repeated runs endorse only one new key, and leave the current key unchanged', async () => {
+  test('repeating keys rotate endorses only one new key, and leaves the current key unchanged', async () => {
     const before = await readFile(join(cwd, 'signing-key.pem'));
     const first = (await cli('keys', 'rotate')).json();
     expect((await cli('keys', 'rotate')).json()).toEqual(first);
@@ -80,7 +80,7 @@ describe('keys rotate', () => {
     expect([same.exit, await readFile(join(cwd, 'signing-key.pem'))]).toEqual([2, before]);
   });
 
-  test('writes an endorsement that openssl accepts', async () => {
+  test('keys rotate writes an endorsement that openssl accepts', async () => {
     const { from, to } = (await cli('keys', 'rotate')).json() as { from: string; to: string };
     const at = (key: string) => join(cwd, 'vault', key);
     const args = [
@@ -95,7 +95,7 @@ describe('keys rotate', () => {
     expect(stdout).toContain('Verified OK');
   });
 
-  test('without the current key, fails with a remedy', async () => {
+  test('keys rotate fails with a remedy if the current key is missing', async () => {
     await rm(join(cwd, 'signing-key.pem'));
     const { exit, json } = await cli('keys', 'rotate');
     expect([exit, json()['error']]).toMatchObject([2, { remedy: expect.stringContaining('signing.earlier') }]);
@@ -125,7 +125,7 @@ describe('a signing key that was lost', () => {
     await writeFile(join(cwd, 'old-public.pem'), old.publicKey);
   });
 
-  test('the old key is reported before the new key’s first backup, and until the config lists it', async () => {
+  test('a lost signing key is reported before the new key’s first backup, and until the config lists it', async () => {
     const lost = await old.signer.fingerprint();
     expect(await signing()).toMatchObject([
       { level: 'fail', text: expect.stringContaining(lost), remedy: expect.stringContaining('signing.earlier') },
@@ -136,7 +136,7 @@ describe('a signing key that was lost', () => {
     expect([exit, json()['warnings']]).toEqual([0, [expect.stringContaining(lost)]]);
   });
 
-  test('backups of the old key can be restored, and its public key is asked for', async () => {
+  test('backups signed by a lost key can be restored, given its public key', async () => {
     const common = { vault: vault(), lookupProtocol: () => toyProtocol, full: false, note: () => {} };
     const choose = (...publicKeys: string[]) =>
       chooseStoredSet('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
@@ -180,7 +180,7 @@ test('status reports a vault that belongs to another network', async () => {
 });
 
 describe('doctor', () => {
-  test('asks for a separately stored copy of the public key, and compares it', async () => {
+  test('doctor asks for a separately stored copy of the public key, and compares it', async () => {
     const readMessages = async (...args: string[]) =>
       ((await cli('doctor', ...args)).json()['findings'] as { check: string; level: string }[])
         .filter(({ check }) => check === 'signing')
@@ -190,7 +190,7 @@ describe('doctor', () => {
     expect(await readMessages('--public-key', await generateKeys().signer.fingerprint())).toEqual(['ok', 'fail']);
   });
 
-  test('warns if a signing key would be committed to git', async () => {
+  test('doctor warns if a signing key would be committed to git', async () => {
     const readMessages = async () => (await signing()).map(({ text }) => text).join();
     expect(await readMessages()).not.toContain('git');
     await promisify(execFile)('git', ['init', '--quiet', cwd]);
@@ -199,7 +199,7 @@ describe('doctor', () => {
     expect(await readMessages()).not.toContain('git');
   });
 
-  test('warns of an age decryption key stored next to the backups', async () => {
+  test('doctor warns of an age decryption key stored next to the backups', async () => {
     const recipient = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),

@@ -177,7 +177,7 @@ describe('while one member is slow', () => {
     while ((await lacking()).join() !== wanted.join()) await sleep(50);
   };
 
-  test('the other members get new backups meanwhile, and it catches up later', async () => {
+  test('a slow member does not delay the others’ backups, and catches up later', async () => {
     const { turns, notes } = await withSlow();
     await seal('06', 15);
     const first = turns(AbortSignal.any([]));

@@ -49,7 +49,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     expect(getReadAt(await read(), { seq: 1 }, 'second')).toBeDefined();
   });
 
-  test('the next backup is restore-tested without the operator’s key, which stays unconfirmed', async () => {
+  test('serve restore-tests the next backup without the operator’s key, which is still reported as unconfirmed', async () => {
     const { ctx, read } = await load(4);
     expect((await serveOnce(ctx)).errors).toEqual([]);
     expect(await read()).toMatchObject({ restores: [{ seq: 2 }], keys: [], failures: [] });
@@ -59,7 +59,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     expect([...new Set(manifest.match(/age1\w+/g))]).toEqual(fixture.yaml.match(/age1\w+/g));
   });
 
-  test('no restore test runs within the interval, unless requested', async () => {
+  test('serve runs no second restore test within the interval, unless requested', async () => {
     const { ctx, read } = await load(8);
     await serveOnce(ctx);
     expect((await read()).restores).toHaveLength(1);

@@ -49,7 +49,7 @@ describe('problems that would keep the first alarm from arriving', () => {
     expect(there.stderr).not.toContain('WEBHOOK_SECRET');
   });
 
-  test('doctor finds them', async () => {
+  test('doctor finds settings that would keep alarms from being sent', async () => {
     const { exit, stdout } = await runCli(['doctor'], { cwd, env: { WEBHOOK_SECRET: '' } });
     expect(stdout).toMatch(new RegExp(`^fail +alarms +${MISSING[1]}`, 'm'));
     expect(stdout).toContain('notify.command: there is no program ./tell-us');
@@ -73,7 +73,7 @@ describe('a chain that is deployed', () => {
     return runCli(['serve', '--once', '--json', '--config', 'deployed.yaml'], { cwd, env: {} });
   };
 
-  test('is left to AWS with a message, and the other nodes are backed up', async () => {
+  test('serve leaves a deployed chain to AWS, says so, and backs up the other nodes', async () => {
     const { exit, stderr, json } = await start(NODES.replace('nodes:\n', '') + DEPLOYED);
     expect(stderr).toContain('deployed: its runs and alarms are on AWS, not here');
     expect(stderr).not.toContain('chain: its runs');

@@ -22,7 +22,7 @@ const parseLog = (stderr: string): unknown[] =>
 const waitForEvent = (events: readonly ProgressEvent[], text: string) =>
   pollUntilDefined(async () => events.find(({ message }) => message.includes(text)), text);
 
-test('--json logs one object per line, and keeps the result on stdout', async () => {
+test('serve --json logs one object per line, and keeps the result on stdout', async () => {
   await folder.load([FAILING_CHAIN]);
   const { stderr, json } = await runServe('--once', '--json');
   const time = expect.stringMatching(/^\d{4}-.*Z$/);
@@ -45,13 +45,13 @@ test('the error that ends the service is one line of the JSON log', async () => 
 });
 
 test.each([['9464'], ['127.0.0.1:65536'], ['http://127.0.0.1:9464'], ['127.0.0.1:0', '--once']])(
-  '--listen %s is a usage error',
+  'serve --listen %s is a usage error',
   async (...args) => {
     expect(await runServe('--listen', ...args)).toMatchObject({ exit: 2, stderr: expect.stringContaining('--listen') });
   },
 );
 
-test('--once reports the notifications that are still unsent', async () => {
+test('serve --once reports the notifications that are still unsent', async () => {
   let status = 400;
   await using receiver = await serve((_, response) => response.writeHead(status).end());
   await folder.load([FAILING_CHAIN], { more: `notify: { webhook: { url: "${receiver.origin}" } }` });
@@ -77,7 +77,7 @@ test('with its port in use, serve says what to do, and still starts its runs', a
   });
 });
 
-test('the port is taken as soon as it is free', async () => {
+test('serve starts listening as soon as its port becomes free', async () => {
   const other = await serve((_, response) => response.end());
   const events: ProgressEvent[] = [];
   const report = (event: ProgressEvent) => void events.push(event);

@@ -77,7 +77,7 @@ notify:
     await fixture.stop();
   });
 
-  test('--once runs the due backups, copies them, and sends the heartbeat', async () => {
+  test('serve --once runs the due backups, copies them, and sends the heartbeat', async () => {
     heard();
     const config = await configFor('once', '1 week');
     const { status, json } = await once(config);
@@ -92,7 +92,7 @@ notify:
     expect((await fixture.run(copy)).json).toMatchObject({ ok: true, code: 'PROVEN' });
   });
 
-  test('runs on schedule, expires old backups in both vaults, and exits with 143 on SIGTERM', async () => {
+  test('serve runs on schedule, expires old backups in both vaults, and exits with 143 on SIGTERM', async () => {
     const server = fixture.start(['serve', '--config', await configFor('loop', '3 seconds')], env);
     const over = waitForResult(server);
     try {
@@ -111,7 +111,7 @@ notify:
     }
   });
 
-  test('reports a failure by command and signed webhook, skips the heartbeat, and reports the recovery', async () => {
+  test('serve reports a failure by command and signed webhook, skips the heartbeat, and reports the recovery', async () => {
     heard();
     const config = await configFor('fails', '1 week');
     const failed = await once(config, { PARTICIPANT_DB_URL: fixture.network.server.url('gone') });
@@ -139,7 +139,7 @@ notify:
   });
 
   describeWithMount('on a small disk', () => {
-    test('does not start a backup that will not fit on the disk, and continues when there is room', () => {
+    test('serve does not start a backup that will not fit on the disk, and continues when there is room', () => {
       const disk = join(fixture.folder, 'full');
       return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('full', '3 seconds', './full/vault');
@@ -160,7 +160,7 @@ notify:
       });
     });
 
-    test('--once notifies once that the vault is not writable, and once when it is again', () => {
+    test('serve --once notifies once that the vault is not writable, and once when it is again', () => {
       const disk = join(fixture.folder, 'frozen');
       const remount = (mode: string) => run('mount', ['-o', `remount,${mode}`, disk]);
       return withSmallDisk(disk, '64m', async () => {
@@ -178,7 +178,7 @@ notify:
       });
     });
 
-    test('expires old backups on a completely full disk, and continues in the freed space', () => {
+    test('serve expires old backups on a completely full disk, and continues in the freed space', () => {
       const disk = join(fixture.folder, 'no-byte');
       return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('no-byte', '3 seconds', './no-byte/vault');

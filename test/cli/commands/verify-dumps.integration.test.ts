@@ -44,7 +44,7 @@ beforeAll(() => {
 });
 
 describe('verify --dumps', () => {
-  test('reports that correctly ordered dumps can be restored together, and what they contain', async () => {
+  test('verify --dumps reports that correctly ordered dumps can be restored together, and what they contain', async () => {
     const { exit, json } = await verify('a-sequencer', 'a-participant', 'a-mediator');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -59,7 +59,7 @@ describe('verify --dumps', () => {
     });
   });
 
-  test('says which dumps would fork the network, and by how much', async () => {
+  test('verify --dumps says which dumps would fork the network, and by how much', async () => {
     const { exit, stdout } = await runCli(['verify', '--dumps', 'b-participant', 'b-sequencer'], { cwd });
     expect(exit).toBe(1);
     expect(stdout).toMatch(/violation POSITIONS_VIOLATED: b-participant .* is 5\.569876 s ahead of b-sequencer/);
@@ -69,12 +69,12 @@ describe('verify --dumps', () => {
   test.each([
     ['app-223', 0, 'ORDERED'],
     ['app-225', 1, 'VIOLATED'],
-  ])('compares %s with its participant at 224', async (app, exit, code) => {
+  ])('verify --dumps compares %s with a participant at offset 224', async (app, exit, code) => {
     const result = await verify(app, 'validator');
     expect([result.exit, result.json()['code']]).toEqual([exit, code]);
   });
 
-  test('finds each database in a dump of a whole server', async () => {
+  test('verify --dumps finds each database in a dump of a whole server', async () => {
     const dumps = (['b-sequencer', 'b-participant'] as const).map((name) => {
       const [set, role] = name.split('-') as ['b', 'sequencer' | 'participant'];
       return `--\n-- Database "${role}" dump\n--\n\n\\connect ${role}\n\n${renderPlainDump(loadRecordedFacts(set)[role])}`;
@@ -99,7 +99,7 @@ describe('verify --dumps', () => {
     ['of an app and two participants', ['app-223', 'validator', 'a-participant'], 3, 'APP_OF_SEVERAL'],
     ['without positions', ['no-position', 'a-sequencer'], 3, 'POSITIONS_MISSING'],
     ['alone', ['a-participant'], 3, 'NOTHING_TO_COMPARE'],
-  ])('reports dumps that are %s, with a remedy', async (_, files, exit, code) => {
+  ])('verify --dumps reports dumps that are %s, with a remedy', async (_, files, exit, code) => {
     const result = await verify(...files);
     expect(result.exit).toBe(exit);
     expect(result.json()['findings']).toContainEqual(
@@ -111,13 +111,13 @@ describe('verify --dumps', () => {
     );
   });
 
-  test('still finds a fork beside a dump that cannot be read', async () => {
+  test('verify --dumps still finds a fork when another dump is unreadable', async () => {
     const { exit, json } = await verify('notes.txt', 'b-participant', 'b-sequencer');
     expect(exit).toBe(1);
     expect(json()).toMatchObject({ findings: [{ code: 'NOT_A_DUMP' }, { code: 'POSITIONS_VIOLATED' }] });
   });
 
-  test('refuses files that are not there, and other options', async () => {
+  test('verify --dumps rejects missing files and incompatible options', async () => {
     expect((await verify('nowhere')).json()).toMatchObject({ code: 'FILE_UNREADABLE' });
     for (const option of [['--deep'], ['--no-chain-files'], ['--vault', 'x']]) {
       expect(await verify('a-participant', ...option)).toMatchObject({ exit: 2 });
@@ -138,7 +138,7 @@ whenRecorded(
       [['a-participant', 'b-sequencer'], 0],
       [['b-mediator', 'a-sequencer'], 1],
       [['validator-splice-0.4.15-EMPTY', 'a-participant'], 3],
-    ])('%j exits with %i', async (names, exit) => {
+    ])('verify --dumps with %j exits with %i', async (names, exit) => {
       const result = await verify(...names.map((name) => join(fixtures ?? '', 'canton', `${name}.dump`)));
       expect(result.exit).toBe(exit);
     });

@@ -35,15 +35,18 @@ describe('verify of a vault with members', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test.each(['of the newest', '--quick', '--all'])('prints a line per member with --verbose: %s', async (how) => {
-    const { exit, stdout } = await prove('--verbose', ...(how.startsWith('--') ? [how] : []));
-    expect(stdout).toMatch(/^verified {2}member bank-a {2}1 delivery, 12 objects there, 1 read-back$/m);
-    expect(stdout).toMatch(/^verified {2}member bank-b {2}1 delivery, 12 objects there, 0 read-backs$/m);
-    expect(stdout).toMatch(/^(Verified|Checked only .* of) 1 chain and 2 members/);
-    expect(exit).toBe(0);
-  });
+  test.each(['of the newest', '--quick', '--all'])(
+    'verify prints a line per member with --verbose: %s',
+    async (how) => {
+      const { exit, stdout } = await prove('--verbose', ...(how.startsWith('--') ? [how] : []));
+      expect(stdout).toMatch(/^verified {2}member bank-a {2}1 delivery, 12 objects there, 1 read-back$/m);
+      expect(stdout).toMatch(/^verified {2}member bank-b {2}1 delivery, 12 objects there, 0 read-backs$/m);
+      expect(stdout).toMatch(/^(Verified|Checked only .* of) 1 chain and 2 members/);
+      expect(exit).toBe(0);
+    },
+  );
 
-  test('reports a member’s problem in its line and in the verdict, and exits with 1', async () => {
+  test('verify reports a member’s problem in its line and in the verdict, and exits with 1', async () => {
     const whole = await readFile(join(cwd, receipt));
     await writeFile(join(cwd, receipt), '{}');
     const { exit, stdout } = await prove();

@@ -33,7 +33,7 @@ const identities = (token: string) =>
   });
 
 describe('the mock OAuth2 server', () => {
-  test('issues a token that its published key verifies', async () => {
+  test('the mock OAuth2 server issues a token that its published key verifies', async () => {
     const discovery = (await (await fetch(`${oauth.issuer}/.well-known/openid-configuration`)).json()) as {
       jwks_uri: string;
       token_endpoint: string;
@@ -51,7 +51,7 @@ describe('the mock OAuth2 server', () => {
     });
   });
 
-  test('accepts client credentials in the form or in a Basic header', async () => {
+  test('the mock OAuth2 server accepts client credentials in the form or in a Basic header', async () => {
     const pair = [client.clientId, client.clientSecret].map(encodeURIComponent).join(':');
     const { status } = await tokenFor(grant, { authorization: `Basic ${Buffer.from(pair).toString('base64')}` });
     expect(status).toBe(200);
@@ -65,11 +65,11 @@ describe('the mock OAuth2 server', () => {
       400,
     ],
     ['another audience', { ...grant, audience: 'x', client_id: 'backup', client_secret: client.clientSecret }, 403],
-  ])('refuses %s', async (_, form, status) => {
+  ])('the mock OAuth2 server refuses %s', async (_, form, status) => {
     expect(await tokenFor(form)).toMatchObject({ status, body: { error: expect.any(String) } });
   });
 
-  test('no longer accepts a token that has expired', async () => {
+  test('the mock OAuth2 server no longer accepts a token that has expired', async () => {
     const token = await goodToken();
     expect(oauth.accepts(token)).toBe(true);
     now = new Date('2026-11-21T09:00:01Z');
@@ -78,7 +78,7 @@ describe('the mock OAuth2 server', () => {
 });
 
 describe('the mock validator', () => {
-  test('serves the identities to an administrator only', async () => {
+  test('the mock validator serves the identities to an administrator only', async () => {
     expect((await identities('nobody')).status).toBe(401);
     const dump = (await (await identities(await goodToken())).json()) as { id: string; keys: { keyPair: string }[] };
     expect(dump.id).toMatch(/^PAR::demo-validator::1220[0-9a-f]{64}$/);
@@ -87,7 +87,7 @@ describe('the mock validator', () => {
     );
   });
 
-  test('serves only key names in KMS mode', async () => {
+  test('the mock validator serves only key names in KMS mode', async () => {
     const kms = await startValidatorEndpoint({ participant: who, keys: 'kms', accepts: () => true });
     try {
       const response = await fetch(`${kms.url}/v0/admin/participant/identities`, {
@@ -108,20 +108,20 @@ describe('the mock validator', () => {
     ['forbidden', 403],
     ['not-found', 404],
     ['server-error', 500],
-  ] as const)('can be configured to answer with %s', async (fault, status) => {
+  ] as const)('the mock validator can be configured to answer with %s', async (fault, status) => {
     endpoint.fail(fault);
     const response = await identities(await goodToken());
     await response.text();
     expect(response.status).toBe(status);
   });
 
-  test('can break off its answer', async () => {
+  test('the mock validator can cut its response short', async () => {
     endpoint.fail('truncated');
     const token = await goodToken();
     await expect(identities(token).then((response) => response.text())).rejects.toThrow();
   });
 
-  test('stops while an answer stalls', async () => {
+  test('the mock validator shuts down even while a response is stalled', async () => {
     endpoint.fail('stall');
     const response = await identities(await goodToken());
     await endpoint.stop();

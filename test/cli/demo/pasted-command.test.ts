@@ -24,7 +24,7 @@ function format(root: string, cwd: string, env: Record<string, string>): string 
   return `${program} ${formatPath('vault')}`;
 }
 
-test('in a clone, the command uses the clone’s Node, from the folder in which npm start was typed', () => {
+test('in a git clone, a printed command uses the clone’s Node.js, relative to where `npm start` was typed', () => {
   const start = (from: string) => format('clone', 'clone', { npm_lifecycle_event: 'start', INIT_CWD: at(from) });
   expect(start('clone')).toBe('npx node dist/ledgerhold.js vault');
   expect(start('clone/docs')).toBe('npx node ../dist/ledgerhold.js ../vault');

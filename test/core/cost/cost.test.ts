@@ -199,7 +199,7 @@ describe('prices', () => {
   });
 });
 
-test('the read-back costs the new and the kept backups of both vaults, and at most its budget', () => {
+test('the cost of re-reading covers new and kept backups of both vaults, up to its budget', () => {
   const node = { ...validator, onAws: false, storedBytes: 1e9 };
   const price = (bytesPerDay: number) => {
     const readBack = { bytesPerDay, vaults: 2 };

@@ -45,7 +45,7 @@ describe('the transitions of a backup', () => {
     expect(events).toBeLessThan(limit);
   });
 
-  test('a check of 1,000 nodes fits, with names that fill at most a quarter of a state', () => {
+  test('retention for 1,000 nodes stays within the event and state size limits of Step Functions', () => {
     const events = eventsOf(loadBuiltWorkflow('retention'), 1000, { countItems: () => 1000, matchesRule: () => false });
     expect(events).toBeGreaterThan(1000);
     expect(events).toBeLessThan(10_000);
@@ -53,7 +53,7 @@ describe('the transitions of a backup', () => {
     expect(JSON.stringify({ listNodes: { nodes } }).length).toBeLessThan(64 * 1024);
   });
 
-  test('counting is refused for an endless loop', () => {
+  test('counting state transitions fails for a workflow with an endless loop', () => {
     const endless: RunScenario = {
       countItems: () => 1,
       matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended',

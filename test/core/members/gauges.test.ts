@@ -24,7 +24,7 @@ describe('members with their own metrics', () => {
     ).toEqual(['worst', 'late']);
   });
 
-  test('members’ metrics have what is missing and what is delivered', () => {
+  test('a member’s metrics report what is missing and what is delivered', () => {
     expect(measureLaggingMembers([member('late', 90)], now)).toEqual([
       { member: 'late', lagSeconds: 5400, lagBlocks: 7, files: 1, bytes: 2, percent: 50 },
     ]);

@@ -61,7 +61,7 @@ describe('the life of a member', () => {
     expect(after(...found, register, sound)).toMatchObject({ state: 'checked', since: 5, check: { faults: [] } });
   });
 
-  test('a later fault does not override the operator’s decision', () => {
+  test('a later delivery fault does not override the operator’s decision about a member', () => {
     const byHand = [...registered, { what: 'suspend', fault: fault(MANUAL_SUSPENSION_FAULT) } as const];
     expect(after(...byHand, { what: 'suspend', fault: fault('ACCESS_DENIED') })).toMatchObject({
       state: 'suspended',

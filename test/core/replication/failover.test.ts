@@ -33,18 +33,18 @@ const participant = (at: number, standby?: Partial<StandbyState>) =>
   successor('participant', 'sequenced-ts', at, standby);
 
 describe('a failover', () => {
-  test('is consistent if no standby is ahead of the one that it reads from', () => {
+  test('a failover is consistent if no standby is ahead of the one that it reads from', () => {
     expect(assessFailover([participant(5), sequencer(5)], canton.laws)).toEqual({ forks: [], open: [], compared: 1 });
   });
 
-  test('forks if the participant has read an event that the sequencer’s standby lacks', () => {
+  test('a failover would fork the ledger if the participant has read an event that the sequencer’s standby lacks', () => {
     const { forks } = assessFailover([participant(6), sequencer(5)], canton.laws);
     expect(forks).toEqual([
       { reader: 'n/participant', text: expect.stringMatching(/0.000001 s ahead of n\/sequencer/) },
     ]);
   });
 
-  test('is undecided while a promotion would still replay something, even if the positions match now', () => {
+  test('a failover is undecided while a promotion would still replay something, even if the positions match now', () => {
     const { forks, open } = assessFailover(
       [participant(5, { unreplayed: 80n, isPaused: true }), sequencer(5)],
       canton.laws,
@@ -53,14 +53,14 @@ describe('a failover', () => {
     expect(open).toMatchObject([{ id: 'n/participant', remedy: expect.stringContaining('pg_wal_replay_resume') }]);
   });
 
-  test('is undecided if a position cannot be read', () => {
+  test('a failover is undecided if a position cannot be read', () => {
     const unread = { ...participant(5), reading: { status: 'unknown' as const, reason: 'no table' } };
     expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([
       { text: expect.stringMatching(/no table/) },
     ]);
   });
 
-  test('promotes sources first', () => {
+  test('a failover promotes each source before the nodes that read from it', () => {
     expect(sortSourcesFirst([participant(5), sequencer(5)], canton.laws).map(({ role }) => role)).toEqual([
       'sequencer',
       'participant',

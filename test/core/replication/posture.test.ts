@@ -42,7 +42,7 @@ describe('a sequencer’s replication', () => {
     ['waits until its standby has written', { ...SYNCHRONOUS, commit: 'remote_write' }],
     ['has no standby at all', {}],
     ['has none, and waits for its own disk', { commit: 'local' }],
-  ])('is safe if it %s', (_, given) => {
+  ])('a sequencer’s replication is safe if it %s', (_, given) => {
     expect(listProblems(part('sequencer', given))).toEqual([]);
   });
 
@@ -63,17 +63,17 @@ describe('a sequencer’s replication', () => {
     ['waits for two, and one is gone', { ...SYNCHRONOUS, names: 'FIRST 2 (b, c)' }, /^fail .*every commit waits/],
     ['does not show its standbys', { names: 'b', hidden: 1 }, /^unknown .*may not see/],
     ['does not show what it streams to, which may be a base backup', { hidden: 1 }, /^unknown .*may not see/],
-  ])('is unsafe if it %s', (_, given, text) => {
+  ])('a sequencer’s replication is unsafe if it %s', (_, given, text) => {
     expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });
 
-  test('cannot be declared asynchronous', () => {
+  test('a sequencer’s replication cannot be declared asynchronous', () => {
     expect(listProblems(part('sequencer', ASYNCHRONOUS, 'asynchronous'))).toEqual([
       expect.stringMatching(/^fail .*fork/),
     ]);
   });
 
-  test('says which standby may lack events', () => {
+  test('the replication check says which standby may lack events', () => {
     const { found } = part('sequencer', { names: 'b', standbys: [site('b', true), site('c')] });
     expect(found).toMatchObject({ mode: 'synchronous', why: 'to b; c may lack the last events' });
     const any = part('sequencer', { names: 'ANY 1 (b, c)', standbys: [site('b', true), site('c', true)] });
@@ -82,7 +82,7 @@ describe('a sequencer’s replication', () => {
 });
 
 describe('a participant’s replication', () => {
-  test('may replicate asynchronously, unless an app on another server reads from it', () => {
+  test('a participant may replicate asynchronously, unless an app on another server reads from it', () => {
     const one = part('participant', ASYNCHRONOUS);
     expect(listProblems(one)).toEqual([]);
     expect(listProblems(one, [part('app', { server: 'participant' })])).toEqual([]);
@@ -96,7 +96,7 @@ describe('a participant’s replication', () => {
     ['asynchronous', {}, /says asynchronous replication, but it has no standby/],
     // Somebody copies the database.
     ['none', ASYNCHRONOUS, /says no standby, but it has asynchronous replication .* to b\)/],
-  ] as const)('its replication must match the config: %s', (declared, given, text) => {
+  ] as const)('a participant’s replication must match the config: %s', (declared, given, text) => {
     expect(listProblems(part('participant', given, declared))).toEqual([expect.stringMatching(text)]);
   });
 });

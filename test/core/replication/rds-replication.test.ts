@@ -20,17 +20,20 @@ test.each([
   // Nobody may declare that a sequencer can lose events.
   ['sequencer', 'asynchronous', REPLICA, /the network forks.*Make db a Multi-AZ instance/],
   ['sequencer', undefined, REPLICA, undefined],
-] as const)('a %s that is declared as %s, with %j', (role, declared: Mode | undefined, nature, wrong) => {
-  const found = detectRdsReplication({ kind: 'instance', id: 'db' }, nature, declared);
-  if (found === undefined) throw new Error('it is PostgreSQL');
-  const part = { id: `node/${role}`, role, laws: canton.laws, declared, found };
-  const failures = listReplicationConcerns(part, [part]).filter(({ level }) => level === 'fail');
-  expect(failures.map(({ text, remedy }) => `${text} ${remedy}`)).toEqual(
-    wrong === undefined ? [] : [expect.stringMatching(wrong)],
-  );
-});
+] as const)(
+  'RDS replication is checked for a %s that is declared as %s, with %j',
+  (role, declared: Mode | undefined, nature, wrong) => {
+    const found = detectRdsReplication({ kind: 'instance', id: 'db' }, nature, declared);
+    if (found === undefined) throw new Error('it is PostgreSQL');
+    const part = { id: `node/${role}`, role, laws: canton.laws, declared, found };
+    const failures = listReplicationConcerns(part, [part]).filter(({ level }) => level === 'fail');
+    expect(failures.map(({ text, remedy }) => `${text} ${remedy}`)).toEqual(
+      wrong === undefined ? [] : [expect.stringMatching(wrong)],
+    );
+  },
+);
 
-test('another engine is not judged', () => {
+test('the replication of other database engines is not checked', () => {
   expect(
     detectRdsReplication({ kind: 'instance', id: 'db' }, { ...PAIR, engine: 'oracle-ee' }, 'synchronous'),
   ).toBeUndefined();

@@ -52,7 +52,7 @@ describe('choosing a backup automatically', () => {
     expect(choose([set(1, 3), set(2, 2), set(3, 1)], { to })).toMatchObject({ ok: true, chosen: { seq: 2 } });
   });
 
-  test('age counts in days from the first dump, and the policy’s reason is given', () => {
+  test('a backup’s age counts in days from its first dump, and the reason for the limit is given', () => {
     const old = set(2, 29.9, { takenAt: daysAgo(30.2) });
     const choice = choose([set(1, 40), old]);
     expect(choice).toMatchObject({ ok: false, hazards: [{ hazard: 'absent' }] });
@@ -64,7 +64,7 @@ describe('choosing a backup automatically', () => {
     expect(choose([set(1, 1, { verdict: 'unknown' })], { accept: ['unproven'] })).toMatchObject({ ok: false });
   });
 
-  test('an empty vault has nothing to choose', () => {
+  test('no backup is chosen from an empty vault', () => {
     expect(choose([])).toEqual({
       ok: false,
       hazards: [{ hazard: 'absent', why: 'there is no backup' }],
@@ -77,7 +77,7 @@ describe('choosing a backup by name', () => {
   const named = (more: Partial<Candidate>, wish: Partial<ChooseSetOptions> = {}) =>
     choose([set(1, 50, more), set(2, 1)], { set: 'validator-1/1', ...wish });
 
-  test('each risk is refused until it is accepted', () => {
+  test('a backup with a known risk is refused until that risk is accepted', () => {
     expect(named({ verdict: 'unknown' })).toMatchObject({
       ok: false,
       hazards: [{ hazard: 'unproven' }, { hazard: 'old' }],

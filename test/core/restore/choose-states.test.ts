@@ -89,7 +89,7 @@ describe('choosing backups after a loss', () => {
 });
 
 describe('when no consistent choice exists', () => {
-  test('other operators’ members need a repair, and the remaining nodes get their restore points', () => {
+  test('if other operators’ members are ahead, they are listed for repair, and our nodes still get restore points', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('sync/mediator', [{ 'sequenced-ts': 9 }], { 'sequenced-ts': 29 }),
@@ -104,7 +104,7 @@ describe('when no consistent choice exists', () => {
     expect(reasons(decided, 'theirs/participant')).toEqual(['it is 9.000000 s ahead of sync/sequencer of sync/2']);
   });
 
-  test('a source without a usable backup is repaired, and its readers stay', () => {
+  test('a source without a usable backup is listed for repair, and the nodes that read from it are not rolled back', () => {
     const { states, ...sequencer } = part('sync/sequencer', sequencerSets);
     const damaged = { ...sequencer, states: states.map((each) => ({ ...each, against: 'it is damaged' })) };
     const decided = choose([damaged, part('bank/participant', participantSets, { 'sequenced-ts': 29 })]);
@@ -164,9 +164,12 @@ describe('a backup taken between the restores of the sequencer and of its partic
     ['from before the point in time', byLog, HOUR - 1],
     ['from after the restore', byStandby, 2.5 * HOUR],
     ['that came back with an undo', { undone: 9_000_000 }, 1.5 * HOUR],
-  ])('the newest backup is chosen if its last event is %s', (_, restore, newest) => {
-    expect(chosenWith(restore, newest)).toBe('bank/2');
-  });
+  ])(
+    'after a sequencer’s restore, a participant’s newest backup is chosen if its last event is %s',
+    (_, restore, newest) => {
+      expect(chosenWith(restore, newest)).toBe('bank/2');
+    },
+  );
 });
 
 describe('the sequencer was restored from its first backup, and that was undone', () => {
@@ -175,7 +178,7 @@ describe('the sequencer was restored from its first backup, and that was undone'
   // Captured before the restore, while it was in place, and after it was undone.
   const bank = part('bank/participant', [{ 'sequenced-ts': 9 }, { 'sequenced-ts': 11 }, { 'sequenced-ts': 49 }]);
 
-  test('events read in between are no longer consistent with it', () => {
+  test('events read between a sequencer’s restore and its undo are inconsistent with that sequencer', () => {
     const { states, ...rest } = bank;
     const [newest, ...older] = states;
     expect(choices(choose([sequencer, bank]))).toMatchObject({ 'bank/participant': 'bank/3' });
@@ -193,7 +196,7 @@ describe('snapshots have no positions, so their time decides', () => {
     states: states.map(({ reading: _, ...each }) => each),
   });
 
-  test('a lost participant is consistent with a surviving sequencer', () => {
+  test('a lost participant’s snapshot is consistent with a surviving sequencer', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets, { position: 30 })),
       unread(part('bank/participant', participantSets)),
@@ -210,7 +213,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(after({ at: 2.5, set: 'sync/1', undone: 2.7 })).toMatchObject({ 'bank/participant': 'bank/2' });
   });
 
-  test('a surviving participant is inconsistent with an older sequencer', () => {
+  test('a surviving participant is inconsistent with an older snapshot of its sequencer', () => {
     const decided = choose([
       unread(part('sync/sequencer', sequencerSets)),
       unread(part('bank/participant', participantSets, { 'sequenced-ts': 1 })),
@@ -319,7 +322,7 @@ describe('after an upgrade of the synchronizer', () => {
     expect(choose([...members, upgraded('before/sequencer', true, { [OLD]: 17 })])).toMatchObject({ fits: false });
   });
 
-  test('a member of another synchronizer is unaffected', () => {
+  test('a synchronizer upgrade does not affect a member of another synchronizer', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { 'other::1220::35-1': 40 }),

@@ -32,7 +32,7 @@ describe('restore commands for Docker Compose', () => {
       { environment },
     );
 
-  test('stops everything, starts only PostgreSQL and waits for it, then stops it and starts everything', () => {
+  test('the Compose commands stop everything, start only PostgreSQL for the restore, and then start everything', () => {
     const dir = join(bin, "it's - here");
     mkdirSync(dir);
     for (const name of ['start.sh', 'stop.sh']) {
@@ -51,7 +51,7 @@ describe('restore commands for Docker Compose', () => {
     );
   });
 
-  test('fails with PostgreSQL’s log if the server does not answer', () => {
+  test('the Compose commands fail with PostgreSQL’s log if the server does not answer', () => {
     standIn('docker', 'case "$2" in exec) exit 1;; logs) echo "no such user" >&2;; esac');
     standIn('sleep');
     expect(() => shell(ofNode(stepsIn('/').stop).slice(2))).toThrow('no such user');
@@ -63,7 +63,7 @@ describe('the backup service is stopped first and started last', () => {
     [{ service: 'ledgerhold' }, 'systemctl stop ledgerhold', 'systemctl start ledgerhold'],
     ['aws', '# disable the schedule', '# enable the schedule'],
     [undefined, '# end `ledgerhold serve`', '# start `ledgerhold serve`'],
-  ] as const)('%j', (backups, first, last) => {
+  ] as const)('a restore stops the backup service first and starts it last: %j', (backups, first, last) => {
     const { stop, start } = buildStopAndStartCommands(undefined, { backups });
     expect(stop[0]?.run).toContain(first);
     expect(start.at(-1)?.run).toContain(last);
@@ -76,7 +76,7 @@ describe('restore commands for Kubernetes', () => {
   });
   const pods = (...names: string[]) => `echo '${names.map((name) => `pod/${name}`).join('\n')}'`;
 
-  test('scales to zero, waits until the last pod is gone, and scales to one', () => {
+  test('the Kubernetes commands scale to zero, wait until the last pod is gone, and scale to one', () => {
     standIn(
       'kubectl',
       `case "$*" in *get*) if [ -e ${bin}/asked ]; then ${pods('postgres-0', 'participant-web-5f7-x2x')}; else touch ${bin}/asked; ${pods('participant-7c9f-abcde')}; fi;; esac`,
@@ -88,7 +88,7 @@ describe('restore commands for Kubernetes', () => {
     expect(shell(start)).toContain('scale --replicas=1 deployment/participant deployment/validator-app');
   });
 
-  test('does not mistake a failing kubectl for pods that are gone', () => {
+  test('the Kubernetes commands do not mistake a failing kubectl for pods that are gone', () => {
     standIn(
       'kubectl',
       `case "$*" in *get*) if [ -e ${bin}/asked ]; then exit 0; fi; touch ${bin}/asked; exit 1;; esac`,

@@ -25,17 +25,22 @@ const left = (open: string[], comments: Record<string, string | null>, manifests
 describe('databases left over from restores', () => {
   test.each<[string, string, string | null, object]>([
     ['half restored', 'db_n-1-7', mark('restoring'), { kind: 'unfinished', set: 'n-1/7', at }],
-    ['whole, never in place', 'db_n-1-7', mark('checked'), { kind: 'unfinished' }],
-    ['the old one', 'db_before_n-1-7.2', mark('replaced'), { kind: 'before', set: 'n-1/7', at }],
-    ['the old one of an earlier version', 'db_before_n-1-7', null, { kind: 'before', set: 'n-1/7', at: null }],
-    ['taken back', 'db_n-1-7', mark('taken-back'), { kind: 'taken-back' }],
-  ])('%s', (_, name, comment, expected) => {
+    ['fully restored, but never swapped in', 'db_n-1-7', mark('checked'), { kind: 'unfinished' }],
+    ['the replaced database', 'db_before_n-1-7.2', mark('replaced'), { kind: 'before', set: 'n-1/7', at }],
+    [
+      'the replaced database of an earlier version',
+      'db_before_n-1-7',
+      null,
+      { kind: 'before', set: 'n-1/7', at: null },
+    ],
+    ['an undone restore', 'db_n-1-7', mark('taken-back'), { kind: 'taken-back' }],
+  ])('a database left over from a restore is classified and removable: %s', (_, name, comment, expected) => {
     expect(left(['db'], { db: 'ours', [name]: comment })).toMatchObject([
       { database: name, removable: true, ...expected },
     ]);
   });
 
-  test('leftovers never include foreign databases, another node’s, or one in use', () => {
+  test('databases left over from restores never include unrelated ones, another node’s, or one in use', () => {
     const others = {
       db: mark('in-place'),
       'renamed by hand': mark('in-place'),
@@ -47,7 +52,7 @@ describe('databases left over from restores', () => {
     expect(left(['db'], others)).toEqual([]);
   });
 
-  test('a leftover is kept while it may be the only copy of the node’s state', () => {
+  test('a leftover database is kept while it may be the only copy of the node’s state', () => {
     const comments = { 'db_before_n-1-7': mark('replaced'), 'db_n-1-8': mark('restoring', 'n-1/8') };
     expect(left(['db'], comments)).toMatchObject([
       { database: 'db_before_n-1-7', removable: false, when: 'once the node’s database db exists again' },
@@ -55,7 +60,7 @@ describe('databases left over from restores', () => {
     ]);
   });
 
-  test('leftovers of another network’s node with the same name are excluded', () => {
+  test('leftover databases of another network’s node with the same name are excluded', () => {
     const comments = { 'xa_before_n-1-7': mark('replaced'), 'xa_n-1-8': mark('restoring'), 'xa_before_n-1-3': null };
     expect(left(['db'], comments, [])).toEqual([]);
     // Its own databases may have had other names before.

@@ -29,7 +29,7 @@ describe('servers restored from their logs', () => {
     ]);
   });
 
-  test('are ordered however the databases are spread, or refused if two servers read from each other', () => {
+  test('servers restored from logs are always put in order, or refused if two read from each other', () => {
     const random = createSeededRandom(5);
     let refused = 0;
     for (let round = 0; round < 500; round += 1) {
@@ -65,7 +65,7 @@ describe('servers restored from their logs', () => {
     ]);
   });
 
-  test('get a new data folder, and archive nothing before the positions are compared', () => {
+  test('servers restored from logs get a new data folder, and archive nothing before the positions are compared', () => {
     const server = {
       stanza: 'main',
       data: '/var/lib/postgresql/15/main/',

@@ -128,12 +128,12 @@ describe('names of temporary databases', () => {
     },
   );
 
-  test('names that fit are not shortened', () => {
+  test('temporary database names that fit are not shortened', () => {
     const names = buildStagingAndOldDatabaseNames('validator', { node: 'validator-1', seq: 42 }, digest);
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });
 
-  test('never pass 63 bytes, are always the same, and differ for different databases', () => {
+  test('temporary database names fit 63 bytes, are deterministic, and differ between databases', () => {
     const database = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 63 });
     fc.assert(
       fc.property(database, database, (one, other) => {

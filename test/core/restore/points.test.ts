@@ -20,7 +20,7 @@ const logged = (id: string, role: string, from: number, to: number): ComponentLo
 });
 
 describe('choosing points in time to restore to', () => {
-  test('are later for a source than for its readers', () => {
+  test('a source’s restore point is later than those of the nodes that read from it', () => {
     const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
@@ -40,7 +40,7 @@ describe('choosing points in time to restore to', () => {
     }
   });
 
-  test('do not exist where two logs have no time in common', () => {
+  test('there are no restore points if two logs have no time in common', () => {
     const apart = [logged('a', 'app', 0, 100), logged('s', 'sequencer', 500, 1000)];
     const remedy = 'Restore backups, without --at.';
     expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(

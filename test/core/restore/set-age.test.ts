@@ -17,7 +17,7 @@ test.each([
   expect(getAgeWarning(age) === undefined).toBe(state === 'young');
 });
 
-test('a date that cannot be read counts as too old', () => {
+test('a backup with an unreadable date counts as too old', () => {
   expect(classifySetAge('never', now, { maxAgeDays: 30 }).state).toBe('old');
 });
 

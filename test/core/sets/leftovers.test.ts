@@ -35,7 +35,7 @@ describe('cleanup of failed runs’ files', () => {
     ['a run without a lease stays', { lease: undefined }, false],
     ['a run whose attempt is newer than its lease stays', { fence: 2 }, false],
     ['a run that its lease calls sealed stays, although nothing cites it', { lease: lease('sealed', 48) }, false],
-  ])('%s', (_, more, sweep) => {
+  ])('cleanup of failed runs: %s', (_, more, sweep) => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });
 

@@ -46,11 +46,11 @@ describe('the order of physical backups', () => {
     ['a dump of the reader lies within the source’s range', dump('reader', 6), physical('source', 5, 9), 'violated'],
     ['one backup has both', physical('reader', 1, 8, 'x'), physical('source', 2, 9, 'x'), 'proven'],
     ['one backup has a reader that is ahead', physical('reader', 3, 8, 'x'), physical('source', 2, 9, 'x'), 'violated'],
-  ])('%s', (_, reader, source, status) => {
+  ])('the order of two physical backups is judged correctly when %s', (_, reader, source, status) => {
     expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
   });
 
-  test('a server cannot be shared around a component on another one', () => {
+  test('two components cannot share a server if one on another server is ordered between them', () => {
     const roles = { a: {}, b: {}, c: {} };
     const plan = sortIntoWaves(
       Object.keys(roles).map((role) => ({ component: role, role })),
@@ -79,11 +79,11 @@ describe('a database restored from a physical backup', () => {
     [{ a: 10 }, false],
     [{ a: 7, begun: 3 }, false],
     [{}, false],
-  ])('with %j matches: %s', (values, matches) => {
+  ])('whether a physically restored database with %j matches its backup: %s', (values, matches) => {
     expect(matchesCapturedPositions(before, after, read('source', values))).toBe(matches);
   });
 
-  test('must belong to the same node', () => {
+  test('a physically restored database must belong to the same node', () => {
     expect(matchesCapturedPositions(before, after, read('source', { a: 7 }, 'another'))).toBe(false);
   });
 });

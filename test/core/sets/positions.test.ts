@@ -40,7 +40,7 @@ const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second])
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('comparing the databases’ ledger positions', () => {
-  test('equal positions satisfy the rule', () => {
+  test('equal ledger positions satisfy the ordering rule', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
@@ -58,7 +58,7 @@ describe('comparing the databases’ ledger positions', () => {
     ]);
   });
 
-  test('every pair of several components of a role is compared, scope by scope', () => {
+  test('ledger positions are compared for every pair of components that have the same scope', () => {
     const verdict = judged([
       reader(1n, { scope: 'x' }, 'reader-1'),
       reader(4n, { scope: 'y' }, 'reader-2'),
@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('a source compared by one invariant need not be compared by the others', () => {
+  test('a source that one consistency rule covers need not be covered by the others', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -122,13 +122,13 @@ describe('comparing node identities', () => {
   const both = (a: ComponentReading, b: ComponentReading) =>
     evaluateInvariants({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
 
-  test('differing identities are a violation that names both', () => {
+  test('two components with different node identities are a violation that names both', () => {
     const violations = ['keys belongs to PAR::a, but node to PAR::b'];
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::b'))).toMatchObject({ status: 'violated', violations });
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::a')).status).toBe('proven');
   });
 
-  test('positions that one side lacks are unknown', () => {
+  test('a comparison is unknown if one side lacks the position', () => {
     expect(both(named('keys', 'PAR::a'), named('node', null))).toMatchObject({
       status: 'unknown',
       reasons: ['node does not say which node it belongs to'],
@@ -151,7 +151,7 @@ describe('properties, for any positions', () => {
     .array(fc.oneof(side('reader', 'read'), side('auditor', 'read'), side('source', 'written')), { maxLength: 6 })
     .map((sides) => sides.map(({ role, counters }, i) => known(`${role}-${i}`, role, ...counters)));
 
-  test('a verdict is violated exactly when some comparable pair is the wrong way round', () => {
+  test('the order is reported as violated exactly when some reader is ahead of its source', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const at = (role: string) => given.filter((each) => each.role === role).flatMap(countersOf);
@@ -192,7 +192,9 @@ describe('microseconds', () => {
     [-1n, '1969-12-31T23:59:59.999999Z'],
     [1795245950350507n, '2026-11-21T07:25:50.350507Z'],
     [2n ** 63n - 1n, undefined],
-  ])('%d is %s', (microseconds, text) => expect(formatIsoMicroseconds(microseconds)).toBe(text));
+  ])('the microsecond timestamp %d is printed as %s', (microseconds, text) =>
+    expect(formatIsoMicroseconds(microseconds)).toBe(text),
+  );
 
   test('microseconds are printed as seconds without losing digits', () => {
     expect([formatMicrosAsSeconds(5569876n), formatMicrosAsSeconds(-1n), formatMicrosAsSeconds(0n)]).toEqual([
@@ -223,7 +225,7 @@ describe('components that name their source', () => {
     });
   };
 
-  test('are compared only with that source, and a source without readers is fine', () => {
+  test('a component that names its source is compared only with it, and a source without readers is fine', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });

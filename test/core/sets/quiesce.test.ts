@@ -11,7 +11,7 @@ const reading = (value: string): Reading => ({
 const quiet: WriteActivity = { writers: [], rowsChanged: 7, reading: reading('231') };
 
 describe('a database whose writers were stopped', () => {
-  test('counts as idle if both checks show the same state and no writer', () => {
+  test('a stopped database counts as idle if both checks show the same state and no writer', () => {
     expect(() => assertNoWrites('sequencer', quiet, { ...quiet, reading: reading('231') })).not.toThrow();
   });
 
@@ -22,7 +22,7 @@ describe('a database whose writers were stopped', () => {
     ['the server does not say how many rows were changed', { rowsChanged: undefined }, {}],
     ['the server does not say how many rows were changed', {}, { rowsChanged: undefined }],
     ['its position has changed', {}, { reading: reading('232') }],
-  ])('is refused: %s', (why, before, after) => {
+  ])('a database does not count as idle: %s', (why, before, after) => {
     const judge = () => assertNoWrites('sequencer', { ...quiet, ...before }, { ...quiet, ...after });
     expect(judge).toThrow(NotQuiet);
     expect(judge).toThrow(`sequencer was not quiet while the writers were stopped: ${why}; no backup was made`);

@@ -39,7 +39,7 @@ function decide(
 }
 
 describe('retention', () => {
-  test('gives every reason for keeping a backup, or says that there is none', () => {
+  test('retention gives every reason for keeping a backup, or says that there is none', () => {
     const { kept, reasons } = decide(every6h(9), { keepLast: 1, daily: 2, weekly: 1 });
     expect(kept).toEqual([9, 8]);
     expect(reasons(9)).toEqual([
@@ -52,7 +52,7 @@ describe('retention', () => {
     expect(reasons(1)).toEqual(['no rule keeps it']);
   });
 
-  test('keeps the last copy of the identities for as long as newer backups lack them', () => {
+  test('retention keeps the last copy of the identities for as long as newer backups lack them', () => {
     const held = { identities: 'held' } as const;
     const sets = [sealed(1, 0, held), sealed(2, 6, held), sealed(3, 12, { identities: 'missing' })];
     const { kept, reasons } = decide(sets, { keepLast: 1 });
@@ -62,21 +62,21 @@ describe('retention', () => {
     expect(decide([...sets, sealed(4, 18, { identities: 'kept-elsewhere' })], { keepLast: 1 }).kept).toEqual([4]);
   });
 
-  test('without a policy keeps everything', () => {
+  test('retention without a policy keeps everything', () => {
     expect(decide(every6h(3), {}).kept).toEqual([3, 2, 1]);
   });
 
-  test('counts only days that have a backup, so that a pause deletes nothing', () => {
+  test('retention counts only days that have a backup, so that a pause deletes nothing', () => {
     const sets = [sealed(1, 0), sealed(2, 24), sealed(3, 24 * 40)];
     expect(decide(sets, { daily: 3 }).kept).toEqual([3, 2, 1]);
   });
 
-  test('takes the newest verified backup of a day before an unverified one', () => {
+  test('retention prefers a day’s newest verified backup to an unverified one', () => {
     const sets = [sealed(1, 1), sealed(2, 2), sealed(3, 3, { verdict: 'unknown' }), sealed(4, 30)];
     expect(decide(sets, { daily: 2 }).kept).toEqual([4, 2]);
   });
 
-  test('keeps unverified backups until a newer one is verified', () => {
+  test('retention keeps unverified backups until a newer one is verified', () => {
     const sets = [
       sealed(1, 0, { verdict: 'unknown' }),
       sealed(2, 6),
@@ -87,7 +87,7 @@ describe('retention', () => {
     expect(decide(sets, { keepLast: 0 }).reasons(3)).toEqual(['not verified, but no newer backup is']);
   });
 
-  test('never deletes a backup that is pinned, in use, or taken before an irreversible change', () => {
+  test('retention never deletes a backup that is pinned, in use, or taken before an irreversible change', () => {
     const sets = [
       sealed(1, 0, { reason: 'pre-upgrade' }),
       sealed(2, 1, { pinned: true }),
@@ -104,14 +104,14 @@ describe('retention', () => {
     ]);
   });
 
-  test('bridges a pruning window with as few backups as possible', () => {
+  test('retention keeps as few backups as it takes to cover the ledger’s pruning window', () => {
     const sets = every6h(17);
     const pinned = sets.map((set) => (set.seq === 1 ? { ...set, pinned: true } : set));
     expect(decide(pinned, { keepLast: 1 }, { maxGapHours: 24 }).kept).toEqual([17, 13, 9, 5, 1]);
     expect(decide(pinned, { keepLast: 1 }, { maxGapHours: 20 }).kept).toEqual([17, 14, 11, 8, 5, 2, 1]);
   });
 
-  test('keeps backups dated in the future, since the clock may be wrong', () => {
+  test('retention keeps backups dated in the future, since the clock may be wrong', () => {
     expect(decide([sealed(1, 9000), sealed(2, 0)], { keepLast: 1 }).reasons(1)).toEqual(['sealed in the future']);
   });
 });
@@ -141,21 +141,21 @@ describe('properties, for any history and policy', () => {
       }),
     );
 
-  test('the newest verified backup stays', () => {
+  test('retention always keeps the newest verified backup', () => {
     law((sets, kept) => {
       const newest = sets.findLast(({ verdict }) => verdict === 'proven');
       if (newest !== undefined) expect(kept).toContain(newest.seq);
     });
   });
 
-  test('nothing pinned or in use is dropped', () => {
+  test('retention never deletes a backup that is pinned or in use', () => {
     law((sets, kept, _, used) => {
       const must = sets.filter(({ reason, seq }) => reason.startsWith('pre-') || used.includes(seq));
       expect(kept).toEqual(expect.arrayContaining(must.map(({ seq }) => seq)));
     });
   });
 
-  test('an unverified backup is dropped only behind a newer verified one', () => {
+  test('retention deletes an unverified backup only if a newer verified one exists', () => {
     law((sets, kept) => {
       for (const set of sets.filter(({ seq, verdict }) => verdict !== 'proven' && !kept.includes(seq))) {
         expect(sets.some(({ seq, verdict }) => seq > set.seq && verdict === 'proven')).toBe(true);

@@ -16,7 +16,7 @@ const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot
 
 describe('the scheduled time of a run', () => {
   test.each(['2026-11-21T08:00:00Z', '2026-11-21T08:00:00.000Z', '2026-11-21T09:00:00+01:00', '2026-11-21T08:00Z'])(
-    'the schedule’s time %s is the same as a local run would use',
+    'AWS and a local run agree on the scheduled time for %s',
     (time) => expect(slotOf(time)).toBe('2026-11-21T08:00:00Z'),
   );
 

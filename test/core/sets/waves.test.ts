@@ -24,11 +24,11 @@ const placed = (role: string, source?: SourceIdentity, component = role): Captur
 const components = (...roles: string[]): CaptureComponent[] => roles.map((role) => placed(role));
 
 describe('ordering components into stages', () => {
-  test('runs unordered components in parallel, in config order', () => {
+  test('components without an order between them are backed up in parallel, in config order', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
-  test('keeps the order through a role that has no component', () => {
+  test('the backup order holds across a role that has no component', () => {
     const plan = sortIntoWaves(
       components('sequencer', 'app'),
       ordering(['app', 'participant'], ['participant', 'sequencer']),
@@ -46,7 +46,7 @@ describe('ordering components into stages', () => {
     expect(plan.reasons['scan']).toBe('nothing has to be captured before it');
   });
 
-  test('reports a cycle with its full path', () => {
+  test('a cycle in the backup order is reported with its full path', () => {
     const order = ordering(['app', 'participant'], ['participant', 'mediator'], ['mediator', 'app']);
     expect(() => sortIntoWaves(components('app'), order)).toThrow(
       new CyclicOrder(['app', 'participant', 'mediator', 'app']),
@@ -54,19 +54,19 @@ describe('ordering components into stages', () => {
     expect(() => sortIntoWaves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
   });
 
-  test('refuses a cycle of roles that no component plays', () => {
+  test('a cycle in the backup order is refused even if no component has those roles', () => {
     const order = ordering(['mediator', 'sequencer'], ['sequencer', 'mediator']);
     expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
 
-  test('reports an unknown role, and suggests the closest one', () => {
+  test('an unknown role is reported, with the closest known one', () => {
     const misspelt = () => sortIntoWaves([placed('particpant')], ordering());
     expect(misspelt).toThrow(UnknownComponent);
     expect(misspelt).toThrow(expect.objectContaining({ remedy: 'Did you mean "participant"?' }));
     expect(() => sortIntoWaves([], ordering(['app', 'wallet']))).toThrow('the order names the role "wallet"');
   });
 
-  test('does not mistake built-in object properties for roles', () => {
+  test('built-in object properties are not mistaken for roles', () => {
     expect(() => sortIntoWaves([placed('constructor')], ordering())).toThrow(UnknownComponent);
   });
 });
@@ -81,7 +81,7 @@ describe('components that share a database server', () => {
     expect(sortIntoWaves(given, order).waves).toEqual([['app'], ['participant']]);
   });
 
-  test('one database given for two components is refused, in order or not', () => {
+  test('one database configured for two components is refused, whether they are ordered or not', () => {
     for (const role of ['participant', 'mediator']) {
       const given = [placed('app', database('validator')), placed(role, database('validator'))];
       expect(() => sortIntoWaves(given, order)).toThrow(`app and ${role} are the same database: validator on db:5432`);
@@ -108,7 +108,7 @@ describe('components that share a database server', () => {
     );
   });
 
-  test('that is allowed for a simultaneous backup, but one database for two components is not', () => {
+  test('with `quiesce`, one instance may serve several stages, but one database may not serve two components', () => {
     expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
     expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),
@@ -117,12 +117,12 @@ describe('components that share a database server', () => {
     expect(() => sortIntoWaves(same, order, 'yes')).toThrow(SharedSource);
   });
 
-  test('components that nothing orders may share an instance', () => {
+  test('components without an order between them may share an instance', () => {
     const given = [placed('participant', instance('prod')), placed('mediator', instance('prod'))];
     expect(sortIntoWaves(given, order).waves).toEqual([['participant', 'mediator']]);
   });
 
-  test('a read replica is refused', () => {
+  test('a read replica is refused as a backup source', () => {
     expect(() => sortIntoWaves([placed('app', instance('prod-ro', true))], order)).toThrow(ReplicaSource);
   });
 
@@ -182,7 +182,7 @@ describe('properties, for every graph', () => {
     );
   });
 
-  test('the plan does not depend on how the order is written down', () => {
+  test('the backup stages do not depend on how the order is written down', () => {
     const rewritten = dag.chain((order) =>
       fc.tuple(fc.constant(order), fc.shuffledSubarray([...order, ...order], { minLength: order.length * 2 })),
     );

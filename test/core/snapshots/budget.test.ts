@@ -47,22 +47,25 @@ describe('the number of backups that are kept', () => {
   const periods = [2 * HOUR, 4 * HOUR, 5 * HOUR, 24 * HOUR, 7 * 24 * HOUR];
   const cases = policies.flatMap((keep) => periods.map((every) => ({ keep, every })));
 
-  test.each(cases)('the count is close, and never too low: $keep every $every s', ({ keep, every }) => {
-    for (const [day, real] of keptInFact(36, every, keep).entries()) {
-      if (real === undefined) continue;
-      const counted = countSetsAfterDays(day + 1, every, keep);
-      expect(counted).toBeGreaterThanOrEqual(real);
-      expect(counted).toBeLessThanOrEqual(real + 2);
-    }
-  });
+  test.each(cases)(
+    'the estimated number of kept backups is close, and never too low: $keep every $every s',
+    ({ keep, every }) => {
+      for (const [day, real] of keptInFact(36, every, keep).entries()) {
+        if (real === undefined) continue;
+        const counted = countSetsAfterDays(day + 1, every, keep);
+        expect(counted).toBeGreaterThanOrEqual(real);
+        expect(counted).toBeLessThanOrEqual(real + 2);
+      }
+    },
+  );
 });
 
 describe('the RDS snapshot quota', () => {
-  test('is reached on the ninth day by two databases every 4 hours, if nothing is removed', () => {
+  test('two databases snapshotted every 4 hours fill the RDS quota on the ninth day, if nothing is deleted', () => {
     expect(computeSnapshotBudgets([validator])).toEqual([{ kind: 'instance', most: null, limit: 100, failsOnDay: 9 }]);
   });
 
-  test('is too small for three validators with 12 backups, 14 days and 2 weeks, and the advice fits', () => {
+  test('a retention that exceeds the RDS snapshot quota is detected, and the suggested one fits', () => {
     const nodes = [validator, validator, validator];
     const [budget] = computeSnapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
@@ -73,7 +76,7 @@ describe('the RDS snapshot quota', () => {
     );
   });
 
-  test('counts instances and clusters apart', () => {
+  test('the RDS snapshot quota counts instances and clusters separately', () => {
     const budgets = computeSnapshotBudgets([validator, synchronizer], { keepLast: 5 });
     expect(budgets).toEqual([
       { kind: 'instance', most: 12, limit: 100 },
@@ -83,7 +86,7 @@ describe('the RDS snapshot quota', () => {
 });
 
 describe('the default retention', () => {
-  test('keeps all backups where nothing is a snapshot', () => {
+  test('the default retention keeps all backups if none uses snapshots', () => {
     expect(chooseDefaultRetention([])).toBeUndefined();
   });
 
@@ -93,7 +96,7 @@ describe('the default retention', () => {
     expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
   });
 
-  test('says so if even one backup per node exceeds the quota', () => {
+  test('the default retention reports when even one backup per node exceeds the quota', () => {
     const nodes = Array.from({ length: 40 }, () => validator);
     const [budget] = computeSnapshotBudgets(nodes, chooseDefaultRetention(nodes));
     expect(budget?.failsOnDay).toBe(1);

@@ -26,7 +26,7 @@ function prune(copies: readonly StoredCopy[], keep: RetentionCounts, hour = 10_0
 }
 const listKept = (...args: Parameters<typeof prune>) => prune(...args).map(({ id }) => id);
 
-test('copies stay within the budget, and a replaced database keeps only its last backup', () => {
+test('snapshot copies stay within the budget, and a replaced database keeps only its last backup', () => {
   const keep = { keepLast: 6, daily: 3, weekly: 2 };
   let copies: StoredCopy[] = [];
   for (let seq = 0; seq < 6 * 40; seq++) {

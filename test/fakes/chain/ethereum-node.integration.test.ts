@@ -25,7 +25,7 @@ async function callNode(dialect: Dialect, method: string, ...params: unknown[]) 
 }
 
 describe('the fake of an Ethereum node', () => {
-  test('returns raw blocks like the real client', async () => {
+  test('the fake Ethereum node returns raw blocks like the real client', async () => {
     expect(await callNode('geth', 'debug_getRawBlock', '0x1')).toMatchObject({ id: 7, result: `0x${getBlockHex(1)}` });
     expect(await callNode('quorum', 'debug_getBlockRlp', 1)).toMatchObject({ result: getBlockHex(1) });
     expect(await callNode('quorum', 'debug_getBlockRlp', '0x1')).toMatchObject({ error: { code: -32602 } });
@@ -33,7 +33,7 @@ describe('the fake of an Ethereum node', () => {
     expect(await callNode('json-only', 'debug_getRawBlock', '0x1')).toMatchObject({ error: { code: -32601 } });
   });
 
-  test('answers a request for a missing block like the real client', async () => {
+  test('the fake Ethereum node answers a request for a missing block like the real client', async () => {
     expect(await callNode('geth', 'debug_getRawBlock', '0x3')).toMatchObject({ result: '0x' });
     expect(await callNode('besu', 'debug_getRawBlock', '0x3')).toMatchObject({ result: null });
     expect(await callNode('quorum', 'debug_getBlockRlp', 3)).toMatchObject({
@@ -41,7 +41,7 @@ describe('the fake of an Ethereum node', () => {
     });
   });
 
-  test('shows a block and its hash, and no block above its head', async () => {
+  test('the fake Ethereum node shows a block and its hash, and no block above its head', async () => {
     await using node = await startFakeEthereumNode({ blocks: chain.blocks });
     const shown = await post(node, call('eth_getBlockByNumber', '0x1', true));
     expect(shown.body).toMatchObject({ result: { number: '0x1', hash: chain.hashes[1], parentHash: chain.hashes[0] } });
@@ -50,7 +50,7 @@ describe('the fake of an Ethereum node', () => {
     expect((await post(node, call('eth_blockNumber'))).body).toMatchObject({ result: '0x0' });
   });
 
-  test('produces the planned faults in order, and then recovers', async () => {
+  test('the fake Ethereum node produces the planned faults in order, and then recovers', async () => {
     await using node = await startFakeEthereumNode({ blocks: chain.blocks, silenceMs: 30_000 });
     const batch = [1, 2].map((id) => ({ ...call('eth_blockNumber'), id }));
     node.plan({ status: 413, text: 'too large' }, { answers: 'half' }, { error: { code: -32600, message: 'no' } });
@@ -66,7 +66,7 @@ describe('the fake of an Ethereum node', () => {
     expect(node.requests).toHaveLength(8);
   });
 
-  test('answers "response too large" only for the batch items that do not fit', async () => {
+  test('the fake Ethereum node answers "response too large" only for the batch items that do not fit', async () => {
     await using node = await startFakeEthereumNode({
       blocks: chain.blocks,
       limits: { answerBytes: 2 * getBlockHex(0).length },

@@ -15,7 +15,7 @@ interface Recording {
 }
 
 describeWithRecordings('pause and resume of the fake node', () => {
-  test('behave and fail like the recordings of a real node', () => {
+  test('the fake node’s pause and resume behave like the recordings of a real node', () => {
     const all = JSON.parse(
       readFileSync(getRecordingPath('multichain/rpc/06-wallet-pause.json'), 'utf8'),
     ) as Recording[];

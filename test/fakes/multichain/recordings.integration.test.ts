@@ -117,7 +117,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
   const start = async (options: Partial<NodeOptions> & { chain: Chain }, like: Recording) =>
     await startNode({ password: extractPassword(like), ...options });
 
-  test('for valid and invalid calls of every form', async () => {
+  test('the fake answers like a real MultiChain node for valid and invalid calls of every form', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 59);
     const protocol = read('03-protocol').filter(({ name }) => !LEFT_OUT.test(name));
@@ -128,7 +128,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(protocol.length).toBeGreaterThan(25);
   });
 
-  test('about its wallet', async () => {
+  test('the fake answers like a real MultiChain node about its wallet', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 59);
     await using node = await start({ chain }, getRecording(reads, 'getinfo'));
@@ -140,7 +140,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(wallet.length).toBeGreaterThan(25);
   });
 
-  test('for imports that succeed, are refused, or do less than they report', async () => {
+  test('the fake answers like a real MultiChain node for imports that succeed, are refused, or do less than they report', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 60);
     const imports = read('07-import').filter(({ name }) => !LEFT_OUT.test(name) && !name.startsWith('getaddresses'));
@@ -150,7 +150,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(imports.length).toBeGreaterThan(20);
   });
 
-  test('for a restore into a node that had one key', async () => {
+  test('the fake answers like a real MultiChain node for a restore into a node that had one key', async () => {
     const chain = buildRecordedChain(read('02-read'), 99);
     const restore = read('14-keyonly-initprivkey').filter(({ name }) => !LEFT_OUT.test(name));
     const fixed = { getinfo: parseResult(getRecording(restore, 'initprivkey.getinfo')) };

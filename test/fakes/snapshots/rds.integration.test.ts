@@ -63,7 +63,7 @@ test('a snapshot goes from creating to available and keeps its tags, with and wi
   }
 });
 
-test('refuses what the real service refuses, with the SDK’s error names', async () => {
+test('the fake RDS refuses what the real service refuses, with the SDK’s error names', async () => {
   const { rds } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addInstance('busy', {}, holdStatusThen(60, 'modifying', holdStatus('available')));
@@ -91,7 +91,7 @@ test('refuses what the real service refuses, with the SDK’s error names', asyn
   );
 });
 
-test('a call can be refused or lose its response; it then still takes effect, and the client retries', async () => {
+test('the fake RDS can refuse a call, or apply it and lose the response so that the client retries', async () => {
   const { rds } = state();
   rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && rds.log.length === 1 ? 'answer lost' : undefined));
   await expect(rds.client().send(create('one'))).rejects.toThrow('already exists');
@@ -185,7 +185,7 @@ describe('between two accounts and Regions', () => {
   }
   const refused = (name: string) => expect.objectContaining({ name });
 
-  test('a snapshot is found while it is shared, over a signed URL, and copied without its tags', async () => {
+  test('a snapshot shared across accounts is found, and copied over a signed URL without its tags', async () => {
     const { first, second, pass, share, copy } = await setUpAccounts();
     await expect(share()).rejects.toThrow(refused('InvalidDBSnapshotStateFault'));
     pass(120);

@@ -50,7 +50,7 @@ const writeDumps = (set: 'a' | 'b') =>
   );
 
 describe('importDumps', () => {
-  test('imports dumps as a backup, reports progress for each, and then rejects older dumps', async () => {
+  test('importDumps imports dumps as a backup, reports progress for each, and then rejects older dumps', async () => {
     const files = await writeDumps('a');
     const observed: string[] = [];
     const backup = await importDumps(ctx, {
@@ -69,7 +69,7 @@ describe('importDumps', () => {
     await expect(importDumps(ctx, { files, dumpedAt: '2026-11-22T06:00' })).rejects.toThrow(NewerSetThere);
   });
 
-  test('rejects dumps that are incomplete or in the wrong order', async () => {
+  test('importDumps rejects dumps that are incomplete or in the wrong order', async () => {
     const files = await writeDumps('b');
     await expect(importDumps(ctx, { files: files.slice(1) })).rejects.toThrow('there is no file for participant');
     await expect(importDumps(ctx, { files })).rejects.toThrow(OrderViolated);

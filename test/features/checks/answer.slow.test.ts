@@ -29,7 +29,7 @@ async function ask(...options: string[]) {
 const about = (seconds: number) => expect.closeTo(seconds, -3);
 const VAULT_ONLY = ['--vault', 'vault', '--public-key', 'public-key.pem'];
 
-test('a deleted RDS snapshot leaves the backup before it, and then none', async () => {
+test('after an RDS snapshot is deleted, the previous backup counts as the newest, until none is left', async () => {
   await site.backUpRds();
   site.shiftClock(5 * MINUTE_MS);
   await site.backUp('bank');
@@ -61,7 +61,7 @@ test('a backup dated in the future counts as old as the one before it', async ()
   expect(answer.findings.map(({ alarm }) => alarm)).toEqual(expect.arrayContaining(['CLOCK_WRONG', 'RPO_EXCEEDED']));
 });
 
-test('a chain cannot be restored without a file of an old run', async () => {
+test('a chain is reported as not restorable if a file of an old run is missing', async () => {
   await (await backUpChain(site)).grow(12);
   expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'consortium/2' });
   await rm(await findVaultFile(site, /-block-0*4-\d+.*\.rlp(\.gz|\.zst)?$/));
@@ -125,7 +125,7 @@ test('`restore plan` names newer backups in the second vault, also of a node who
   expect((await site.cli('restore', 'plan', '--node', 'users')).stderr).toMatch(/warning.*second/i);
 });
 
-test('a check that hangs ends at the deadline', async () => {
+test('a health check that hangs is stopped at the deadline', async () => {
   await site.backUpUsers();
   const { port } = site.keep(await serveTcp(() => {}));
   const s3 = `{ bucket: copies, region: eu-central-1, endpoint: 'http://127.0.0.1:${port}' }`;
@@ -136,7 +136,7 @@ test('a check that hangs ends at the deadline', async () => {
   );
 });
 
-test('checks that cannot start do not stop a restore', async () => {
+test('health checks that cannot start do not block a restore', async () => {
   await site.backUpUsers();
   const ctx = await site.load();
   await rm(site.resolve('ledgerhold.yaml'));
@@ -160,7 +160,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     return { bank, sync };
   }
 
-  test('a backup that is ahead of the sequencer’s counts only after the sequencer’s next one', async () => {
+  test('a participant’s backup that is ahead of the sequencer’s counts only after the sequencer’s next backup', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(40);
     await bank.moveTo(30);
@@ -170,7 +170,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'bank/2' });
   });
 
-  test('a backup that is ahead of the running sequencer, or that it has pruned, cannot be restored', async () => {
+  test('a backup is not restorable if it is ahead of the running sequencer, or the sequencer has pruned past it', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(5);
     expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('ahead') });
@@ -180,7 +180,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('pruned') });
   });
 
-  test('without the nodes’ credentials, the result comes from the vault and the nodes are not checked', async () => {
+  test('without the nodes’ credentials, checks use only the vault and report the nodes as not checked', async () => {
     await backUpBoth();
     for (const name of ['PARTICIPANT_URL', 'SEQUENCER_URL']) delete site.env[name];
     const { exit, findings, notChecked } = await ask();

@@ -24,17 +24,17 @@ describe('doctor, about an archived log', () => {
     [{ archive: cut, archiver: { ...archiver, lastArchived: `${FILE}04` } }, /^ok /],
     [{ archiver: { ...archiver, lastArchived: `${FILE}0A` } }, /^fail .*has archived 0+20+A, but the archive ends at/],
     [{ archiver: { ...archiver, lastArchived: '00000001000000000000000F' } }, /^fail .*is on timeline 1, but another/],
-  ])('%j', (known, text) => {
+  ])('doctor judges an archived log correctly: %j', (known, text) => {
     expect(find(known)).toEqual([typeof text === 'string' ? text : expect.stringMatching(text)]);
   });
 
-  test('fails for a repository that cannot be used, though another one can', () => {
+  test('doctor fails for an unusable pgBackRest repository, even if another one works', () => {
     expect(find({ archive: { ...archive, unusable: ['repo1 (no valid backups)'] } })).toContain(
       'fail sync/sequencer: pgBackRest cannot restore from repo1 (no valid backups)',
     );
   });
 
-  test('warns of a gap that a later base backup has left behind, unless another repository covers it', () => {
+  test('doctor warns of a log gap before a later base backup, unless another repository covers it', () => {
     const early = { from: 0, to: 60_000, missing: `${FILE}05` };
     expect(find({ archive: { ...archive, spans: [early, { from: 120_000, to }] } })).toEqual([
       expect.stringMatching(/^ok /),
@@ -47,7 +47,7 @@ describe('doctor, about an archived log', () => {
     [16, '2.45', '2.46'],
     [17, '2.53', '2.53.1'],
     [18, '2.54.2', '2.55.0'],
-  ])('says that PostgreSQL %d needs a newer pgBackRest than %s', (major, old, needed) => {
+  ])('doctor says that PostgreSQL %d needs a newer pgBackRest than %s', (major, old, needed) => {
     expect(explainIfPgBackRestTooOld(old, major)).toBe(
       `pgBackRest ${old} is too old for PostgreSQL ${major}, which needs ${needed}`,
     );

@@ -30,7 +30,7 @@ async function found(text: string) {
 }
 const listMessages = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
 
-test('passes a bucket in the account with versioning and Object Lock', async () => {
+test('doctor passes a bucket in the account with versioning and Object Lock', async () => {
   expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
     `ok backups belongs to account ${OURS}`,
     'ok backups keeps versions of removed objects',
@@ -65,17 +65,20 @@ test('a bucket that cannot be inspected is not reported as someone else’s', as
   ]);
 });
 
-test.each(['Suspended', undefined] as const)('versioning that is %s fails for a deployed network', async (versions) => {
-  s3.memory.bucket.versions = versions;
-  const findings = await found(configOf('', deployed(OURS)));
-  expect(findings).toMatchObject([
-    { level: 'ok' },
-    { level: 'fail', text: 'backups keeps no versions: removed objects are lost' },
-    { level: 'fail', text: expect.stringContaining('has no Object Lock') },
-  ]);
-  expect(findings[1]?.remedy).toContain('put-bucket-versioning --bucket backups');
-  expect(await listMessages(configOf(''))).toContain('warn backups keeps no versions: removed objects are lost');
-});
+test.each(['Suspended', undefined] as const)(
+  'doctor fails a deployed network if the bucket’s versioning is %s',
+  async (versions) => {
+    s3.memory.bucket.versions = versions;
+    const findings = await found(configOf('', deployed(OURS)));
+    expect(findings).toMatchObject([
+      { level: 'ok' },
+      { level: 'fail', text: 'backups keeps no versions: removed objects are lost' },
+      { level: 'fail', text: expect.stringContaining('has no Object Lock') },
+    ]);
+    expect(findings[1]?.remedy).toContain('put-bucket-versioning --bucket backups');
+    expect(await listMessages(configOf(''))).toContain('warn backups keeps no versions: removed objects are lost');
+  },
+);
 
 test('a server without versioning support is reported as unversioned', async () => {
   s3.plan('GetBucketVersioning', { status: 501, code: 'NotImplemented' }, 5);

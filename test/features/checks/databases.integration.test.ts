@@ -20,13 +20,13 @@ const check = (ingested: string, end: string) =>
   ]);
 
 describe('the positions of a running node', () => {
-  test('a node whose positions show a fork is not healthy', () => {
+  test('a node whose ledger positions show a fork is reported as unhealthy', () => {
     const [finding, ...others] = check('26', '1');
     expect(others).toEqual([]);
     expect(finding).toMatchObject({ level: 'fail', text: expect.stringContaining('25 ahead of participant') });
   });
 
-  test('consistent positions are shown', () => {
+  test('the check of a running node shows its ledger positions if they are consistent', () => {
     expect(check('16', '99')).toMatchObject([{ level: 'ok', text: expect.stringContaining('16 ≤ participant 99') }]);
   });
 });

@@ -31,6 +31,6 @@ test('a node without restore tests on AWS gets a warning with a remedy', async (
   ]);
 });
 
-test('reports nothing if restore tests on AWS are off', async () => {
+test('doctor reports nothing about restore tests on AWS if they are turned off', async () => {
   expect(await found('')).toEqual([]);
 });

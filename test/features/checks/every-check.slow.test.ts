@@ -19,7 +19,7 @@ import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/d
 
 const IDS = ALL_CHECKS.map(({ id }) => id);
 
-test('every check has a fault test here, and is in the manual', () => {
+test('every health check has a test with its fault, and is in the manual', () => {
   expect(Object.keys(FAULTS).sort()).toEqual(IDS.toSorted());
   const manual = readFileSync(new URL('../../../docs/checks.md', import.meta.url), 'utf8');
   expect(IDS.filter((id) => !manual.includes(`\`${id}\``))).toEqual([]);
@@ -112,16 +112,19 @@ describeWithPostgres('every command that reports checks shows the fault, or list
   });
   afterAll(() => validator.stop());
 
-  test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))('$id', async (row) => {
-    await using site = await openSite();
-    await row.cause(site, validator);
-    const printed = [await expectInStatus(site, row)];
-    expectReported(await assessBeforeRestore(await site.load(), {}), row, ['vault', 'config', 'aws']);
-    await expectInConsole(site, row);
-    await expectInWatchdog(site, row);
-    await expectInServe(site, row);
-    printed.push(await expectInDoctor(site, row));
-    for (const secret of [site.password, validator.server.password, validator.client.clientSecret])
-      expect(printed.join('')).not.toContain(secret);
-  });
+  test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))(
+    'every command shows the fault of the check $id, or lists it as not checked',
+    async (row) => {
+      await using site = await openSite();
+      await row.cause(site, validator);
+      const printed = [await expectInStatus(site, row)];
+      expectReported(await assessBeforeRestore(await site.load(), {}), row, ['vault', 'config', 'aws']);
+      await expectInConsole(site, row);
+      await expectInWatchdog(site, row);
+      await expectInServe(site, row);
+      printed.push(await expectInDoctor(site, row));
+      for (const secret of [site.password, validator.server.password, validator.client.clientSecret])
+        expect(printed.join('')).not.toContain(secret);
+    },
+  );
 });

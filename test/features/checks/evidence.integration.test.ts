@@ -23,7 +23,7 @@ const extract = (site: Site, ...args: string[]) => site.cli('restore', '--only',
 const listVault = (site: Site) => readdir(site.resolve('vault'), { recursive: true });
 
 describe('recorded results of commands', () => {
-  test('missing results are a warning, until a restore test confirms all three', async () => {
+  test('status warns until a restore test has shown that a backup can be read, decrypted and restored', async () => {
     await using site = await openSite();
     await useKey(site, 'key.txt');
     await site.backUpUsers();
@@ -81,7 +81,7 @@ describe('recorded results of commands', () => {
     expect((await listVault(site)).filter((name) => /^(?:evidence|drills)/.test(name))).toEqual([]);
   });
 
-  test('a damaged record counts as unknown, not as good', async () => {
+  test('a damaged record of verification results counts as unknown, not as good', async () => {
     await using site = await openSite();
     await site.backUpUsers();
     await changeNewestFile(site);

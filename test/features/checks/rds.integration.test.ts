@@ -66,7 +66,7 @@ test('a replica, a wrong kind, a bad state and a missing database each fail, and
   expect((await found())[2]).toMatch(/^unknown UnknownStatus: .*dreaming/);
 });
 
-test('the default key fails where there is a second vault, and no encryption is warned about', async () => {
+test('an RDS database fails the check with the default key and a second vault, and gets a warning if unencrypted', async () => {
   expect((await found('secondVault: { folder: ./second }\n'))[0]).toMatch(/^fail .*default key/);
   rds.addInstance('ledger-1', { StorageEncrypted: false });
   expect((await found()).slice(0, 2)).toEqual([
@@ -75,7 +75,7 @@ test('the default key fails where there is a second vault, and no encryption is 
   ]);
 });
 
-test('a Multi-AZ cluster fails where its snapshots are to be copied', async () => {
+test('a Multi-AZ cluster fails the check if its snapshots must be copied', async () => {
   rds.addCluster('mediator-1', { Engine: 'postgres', KmsKeyId: 'own' });
   const aws = "aws: { account: '111111111111', region: eu-central-1 }\n";
   const second = "secondVault: { s3: { bucket: second, account: '222222222222', region: eu-west-1 } }\n";

@@ -23,7 +23,7 @@ async function found(...given: Parameters<typeof config>) {
   return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
 }
 
-test('the account’s quota is enough for the default retention', async () => {
+test('the account’s snapshot quota is enough for the default retention', async () => {
   expect(await found('{ rds: ledger-1 }')).toMatchObject([
     { level: 'ok', text: 'at most 27 manual snapshots of instances at a time; the quota is 100' },
   ]);
@@ -35,13 +35,13 @@ test('a retention that exceeds the quota is a warning, with the day and a fix', 
   expect(finding?.remedy).toContain('a quota of 151');
 });
 
-test('no quota is queried without a database in RDS', async () => {
+test('the snapshot quota is not queried if no database is in RDS', async () => {
   const never = () => Promise.reject(new Error('RDS was asked'));
   const context = { config: config('{ postgres: { url: postgres://db/p } }') } as unknown as CheckContext;
   expect(await createSnapshotQuotaCheck(never).run(context)).toEqual([]);
 });
 
-test('a quota of zero fails the first run', async () => {
+test('a snapshot quota of zero is reported as failing the first backup', async () => {
   const context = { config: config('{ rds: ledger-1 }') } as unknown as CheckContext;
   const rds = createFakeRds({ now: () => new Date(0) });
   rds.state.quota = 0;

@@ -55,7 +55,7 @@ async function assess(hours: number, { hasConfig = true } = {}) {
 }
 
 describe('an idle or stalled synchronizer', () => {
-  test('a source with no event for a day, or none on an earlier synchronizer, is only idle', async () => {
+  test('a synchronizer with no event for a day, or none since an upgrade, counts as idle and not as stalled', async () => {
     await backUp(0, { eventHours: [-25, -45 * 24] });
     expect(await assess(1)).toMatchObject({ restorable: 'yes', lossSeconds: 3600, findings: [] });
   });
@@ -63,7 +63,7 @@ describe('an idle or stalled synchronizer', () => {
   test.each([
     [3, 'yes'],
     [45, 'no'],
-  ])('a source stalled for %i days is reported, and its backups age from then', async (days, restorable) => {
+  ])('a synchronizer stalled for %i days is reported, and its backups age from then', async (days, restorable) => {
     await backUp(0, { eventHours: [-days * 24] });
     const answer = await assess(0);
     expect(answer).toMatchObject({ restorable, alarms: ['RPO_EXCEEDED'] });
@@ -129,7 +129,7 @@ describe('the scheduler', () => {
     expect(late.nextRunAt).toBeUndefined();
   });
 
-  test('raises an alarm when its heartbeat stops, until another process starts a run', async () => {
+  test('a scheduler whose heartbeat stops raises an alarm, until another process starts a run', async () => {
     await backUp(0);
     await beat(1);
     expect(await assess(1.2)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
@@ -139,7 +139,7 @@ describe('the scheduler', () => {
     expect(await assess(5)).toMatchObject({ alarms: [], nextRunAt: atHour(8).toISOString() });
   });
 
-  test('is not reported missing between two runs of `serve --once`, and a damaged heartbeat counts as none', async () => {
+  test('the scheduler is not reported missing between two runs of `serve --once`, and a damaged heartbeat is ignored', async () => {
     await backUp(0);
     await serveOnce(await folder.load([SET_NODE]));
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });

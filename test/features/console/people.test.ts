@@ -16,7 +16,7 @@ test.each([
   ['email', { email: 'admins', email_verified: 'false' }, undefined],
   ['realm_access.roles', { realm_access: null }, undefined],
   ['https://example.test/roles', { 'https://example.test/roles': ['auditors'] }, 'viewer'],
-])('the claim %s of %j gives the role %s', (claim, claims, role) => {
+])('the sign-in claim %s of %j gives the console role %s', (claim, claims, role) => {
   expect(toPerson({ sub: '1', ...claims }, { claim, ...ROLES }).role).toBe(role);
 });
 
@@ -40,7 +40,7 @@ test.each([
   [{ oidc: { ...OIDC, issuer: 'http://login.example.test' } }, /https/],
   [{ oidc: undefined }, /expected object/],
   [{ viewers: [], operators: [] }, /name viewers or operators/],
-])('the config refuses %j', (change, message) => {
+])('the console’s sign-in config rejects %j', (change, message) => {
   const config = { url: 'https://tools.example.test', oidc: OIDC, ...ROLES, ...change };
   expect(ConsoleConfig.safeParse(config).error?.issues[0]?.message).toMatch(message);
 });

@@ -9,7 +9,7 @@ test.each([
   [`https://rpc.example.com/v3/${KEY} is silent`, 'https://rpc.example.com/v3/*** is silent'],
   [`https://rpc.example.com/?apikey=${KEY}&b=1`, 'https://rpc.example.com/?apikey=***&b=***'],
   ['s3://vault?region=x&endpoint=http://a:b@minio', 's3://vault?region=x&endpoint=http://***@minio'],
-])('masks the credentials in %s', (text, masked) => {
+])('redaction masks the credentials in %s', (text, masked) => {
   expect(redactJson({ nested: [{ text }] }, [])).toEqual({ nested: [{ text: masked }] });
 });
 
@@ -18,11 +18,11 @@ test.each([
   'file:///var/lib/a-folder-with-a-very-long-name/vault',
   'https://a-host-with-a-very-long-name/api/validator/v0',
   'postgres://db.internal:5432/participant_of_the_validator_1',
-])('leaves %s as it is', (text) => {
+])('redaction leaves %s as it is', (text) => {
   expect(redactJson(text, [])).toBe(text);
 });
 
-test('masks the secrets of the environment wherever they are', async () => {
+test('redaction masks the secrets of the environment wherever they are', async () => {
   const secrets = await listKnownSecrets({ AWS_SESSION_TOKEN: KEY, AWS_SECRET_ACCESS_KEY: 'test' });
   expect(redactJson(`the latest token was ${KEY}`, secrets)).toBe('the latest token was ***');
 });

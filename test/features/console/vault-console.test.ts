@@ -26,7 +26,7 @@ async function openCopy(allowActions = false) {
 }
 
 describe('the console’s views', () => {
-  test('page through the backups, newest first', async () => {
+  test('the console pages through the backups, newest first', async () => {
     const { read } = await openCopy();
     const first = await read('backups', NODE);
     expect(first).toMatchObject({ newer: null, older: 5 });
@@ -35,7 +35,7 @@ describe('the console’s views', () => {
     expect(second).toMatchObject({ newer: 30, older: null, backups: [5, 4, 3, 2, 1].map((seq) => ({ seq })) });
   });
 
-  test('list the newest files of a chain, and download all', async () => {
+  test('the console lists the newest files of a chain, and can download all of them', async () => {
     const { read } = await openCopy();
     const chain = await read('chain', { node: 'settlement' });
     expect(chain).toMatchObject({ head: { number: 21 }, more: 80, evidence: { answers: [{ outcome: 'agrees' }] } });
@@ -44,7 +44,7 @@ describe('the console’s views', () => {
     expect(JSON.parse(text).history).toHaveLength(22);
   });
 
-  test('show a run in progress, and its backup as soon as it finishes', async () => {
+  test('the console shows a run in progress, and its backup as soon as it finishes', async () => {
     const { service, read, wait, clock, vault, keys } = await openCopy();
     const steps = createToySteps(
       { vault, keys, now: clock.now },
@@ -65,7 +65,7 @@ describe('the console’s views', () => {
     expect((await read('backups', NODE)).backups[0]).toMatchObject({ id: 'validator-1/31', slot: 'live' });
   });
 
-  test('count each day’s backups without reading most manifests', async () => {
+  test('the console counts each day’s backups without reading most manifests', async () => {
     const read = new Set<number>();
     const days = await countBackupsByDay(10_000, NOW, async (seq) => {
       read.add(seq);
@@ -88,7 +88,7 @@ describe('downloading a chain file', () => {
     return { ...opened, download, key: `chain/settlement/${name}` };
   }
 
-  test('is downloaded as it is stored, unless it has changed or is missing', async () => {
+  test('a chain file is downloaded as stored, unless it has changed or is missing', async () => {
     const { vault, key, download } = await openFirstFile();
     expect(await download()).toEqual(Buffer.from(vault.objects.get(key)!));
     vault.overwrite(key, vault.objects.get(key)!.toReversed());
@@ -97,7 +97,7 @@ describe('downloading a chain file', () => {
     await expect(download()).rejects.toThrow(/has no object/);
   });
 
-  test('is refused if its manifest is not signed', async () => {
+  test('downloading a chain file is refused if its manifest is not signed', async () => {
     const { vault, download } = await openFirstFile();
     for (const key of vault.objects.keys()) if (/^chain.*\.sig$/.test(key)) vault.overwrite(key, Buffer.from('forged'));
     await expect(download()).rejects.toThrow(/not signed/);
@@ -110,7 +110,7 @@ describe('verification results', () => {
       recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, results),
     );
 
-  test('come from the vault’s records, and go stale', async () => {
+  test('the console’s verification results come from the vault’s records, and go stale', async () => {
     const opened = await openCopy();
     const { read, wait } = opened;
     await record(opened, [
@@ -127,7 +127,7 @@ describe('verification results', () => {
     expect(await readStates()).toEqual(['bad', 'stale', 'never']);
   });
 
-  test('are not kept by a console that cannot record them, and the result says so', async () => {
+  test('a console that cannot record verification results says that they are not kept', async () => {
     const { service, read } = await openCopy(true);
     service.startAction({ kind: 'verify', backup: 'validator-1/30' });
     await service.waitUntilIdle();
@@ -152,13 +152,13 @@ describe('a vault with problems', () => {
     expect((await service.readState()).fault?.kind).toBe(kind);
   });
 
-  test('is damaged, not empty, without its format.json', async () => {
+  test('a vault without its format.json is shown as damaged, not as empty', async () => {
     const { service, vault } = await openCopy();
     await vault.remove('format.json');
     expect((await service.readState()).fault?.kind).toBe('damaged');
   });
 
-  test('is unreachable at the next poll, and no view is served from memory', async () => {
+  test('a vault that goes away is shown as unreachable at the next poll, and no cached view is served', async () => {
     const { service, read, wait, vault } = await openCopy();
     await read('overview');
     const fail = () => {
@@ -216,13 +216,13 @@ describe('polling an unchanged bucket', () => {
     return toy.vault.count(poll);
   }
 
-  test('costs no more requests with twenty viewers than with one', async () => {
+  test('twenty console viewers cause no more S3 requests than one', async () => {
     const count = (viewers: number) =>
       countViewersRequests({ ...original, vault: original.vault.copy() }, NOW, viewers);
     expect(await count(20)).toBeLessThanOrEqual(await count(1));
   });
 
-  test('costs no more requests after many more backups', async () => {
+  test('polling the console causes no more S3 requests after many more backups', async () => {
     const small = await countPolls({ ...original, vault: original.vault.copy() });
     const vault = original.vault.copy();
     const later = Array.from({ length: 150 }, (_, n) => new Date(NOW.getTime() + (n + 1) * 1000));

@@ -7,7 +7,7 @@ import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 const folder = useStatusFolder();
 const DISABLED_NODE = SET_NODE.replace('every: 4 hours', 'enabled: false');
 
-test('warnings leave the report healthy', async () => {
+test('doctor reports healthy if there are only warnings', async () => {
   const report = await runDoctor(await folder.load([DISABLED_NODE]));
   expect(report).toMatchObject({ status: 'HEALTHY', problemKinds: [] });
   expect(report.checks[0]?.findings.map(({ level }) => level)).toEqual(['ok', 'warn']);

@@ -15,7 +15,7 @@ import { runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const key = `1220${'5a'.repeat(32)}`;
 
-test('a key that cannot be read from here blocks the revocation, at the beginning and later', async () => {
+test('revoking the old key is blocked as long as the node’s keys cannot be read from this machine', async () => {
   await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
   const before = await recheckNewestRotationSet(ctx, {});

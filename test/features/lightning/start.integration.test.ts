@@ -112,7 +112,7 @@ afterEach(async () => {
 });
 
 describe('the check before a start replaces', () => {
-  test('a database whose last commit was undone, and keeps only the last crash’s file', async () => {
+  test('the startup check replaces a database whose last commit was undone, and keeps only the last crash’s file', async () => {
     for (const version of [STORED - 1, STORED]) {
       writeDatabase(version);
       chmodSync(file, 0o640);
@@ -129,7 +129,7 @@ describe('the check before a start replaces', () => {
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: undefined });
   });
 
-  test('an older database behind a link, keeps it permanently, and warns', async () => {
+  test('the startup check replaces an older database behind a symlink, keeps it permanently, and warns', async () => {
     const target = join(home, 'wallet');
     writeDatabase(2, target);
     symlinkSync(target, file);
@@ -143,13 +143,13 @@ describe('the check before a start replaces', () => {
     ]);
   });
 
-  test('a database that is behind its spool', async () => {
+  test('the startup check replaces a database that is behind its spool', async () => {
     writeDatabase(STORED + 1);
     writeSpool(STORED + 1, STORED + 2);
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: { version: STORED + 2 } });
   });
 
-  test('the leftovers of a killed check, without overwriting the file that it kept', async () => {
+  test('the startup check replaces what a killed check left, without overwriting the file that it kept', async () => {
     writeDatabase(STORED - 1);
     writeJournal(STORED - 1);
     renameSync(file, `${file}.old-crash`);
@@ -161,7 +161,7 @@ describe('the check before a start replaces', () => {
     expect(listDatabaseFiles()).toHaveLength(2);
   });
 
-  test('a database whose replica answers only after a while', async () => {
+  test('the startup check waits for an unreachable replica, and then replaces the outdated database', async () => {
     writeDatabase(STORED - 1);
     await server.close();
     const waits = Promise.withResolvers<unknown>();
@@ -249,7 +249,7 @@ describe('the check before a start refuses, and changes no file,', () => {
       },
       'cannot be rebuilt',
     ],
-  ])('%s', async (_what, version, arrange, problem) => {
+  ])('the startup check refuses, and changes no file: %s', async (_what, version, arrange, problem) => {
     writeDatabase(version);
     await arrange();
     const before = readDatabaseFiles();

@@ -65,7 +65,7 @@ function uploadDatabase() {
   return uploadStoppedNodeDatabase(ctx, OLD);
 }
 
-test('check refuses a node whose config lacks the line that setup printed', async () => {
+test('lightning check refuses a node whose config lacks the line that setup printed', async () => {
   const setup = await writePluginSettingsAndListSteps(ctx, { ...OLD, aloneAfter: 30 });
   expect(setup).toMatchObject({ node: 'shop', replica: { host: '127.0.0.1' } });
   expect(setup.steps).toContainEqual([`Add this line to ${join(cwd, 'old/bitcoin/config')}:`, setup.line]);
@@ -102,7 +102,7 @@ test('nothing is restored without the replica', async () => {
     assertMatchesSchema(json.DatabaseRestoreJson, json.toDatabaseRestoreJson(each));
 });
 
-test('the records of a node can be read from the vault that it was shipped to', async () => {
+test('a Lightning node’s records can be read from the vault that they were uploaded to', async () => {
   await uploadDatabase();
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), identity);

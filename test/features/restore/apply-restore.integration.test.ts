@@ -36,7 +36,7 @@ describe('a plan for RDS', () => {
     return network;
   }
 
-  test('is previewed, applied and undone, and recorded with who did it', async () => {
+  test('an RDS restore plan is previewed, applied and undone, and recorded with who did it', async () => {
     await using network = await planBank();
     const events: ProgressEvent[] = [];
     const ctx = await loadTestContext({ cwd: network.folder, events });
@@ -77,7 +77,7 @@ describe('a plan for RDS', () => {
     ]);
   });
 
-  test('is applied from the vault that the user names, and recorded there', async () => {
+  test('an RDS restore plan is applied from the vault that the user names, and recorded there', async () => {
     await using network = await planBank();
     const cwd = network.folder;
     await rename(join(cwd, 'vault'), join(cwd, 'moved'));
@@ -86,7 +86,7 @@ describe('a plan for RDS', () => {
     expect((await readRestoreLog(await ctx.openVault(), 'bank')).map(({ act }) => act)).toContain('restored');
   });
 
-  test('is refused with options that conflict with it', async () => {
+  test('an RDS restore plan is refused with options that conflict with it', async () => {
     await using network = await planBank();
     const command = ['restore', 'apply', planFile, '--fenced'];
     for (const option of ['--only', '--set', '--node', '--to']) {
@@ -101,7 +101,7 @@ describe('a plan for RDS', () => {
       expect((await network.cli('restore', ...other, '--vault', 'copy')).stderr).toContain('--vault has no effect');
   });
 
-  test('needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {
+  test('an RDS restore plan needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {
     await using network = await planBank();
     const cwd = network.folder;
     await expect(apply(createTestVaultContext({ cwd }, { vault: 'vault' }), { fenced: {} })).rejects.toMatchObject({

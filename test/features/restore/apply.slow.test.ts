@@ -53,7 +53,7 @@ describeWithPostgres('restore apply', () => {
   };
   const steps = (into: RestoreStep[]) => (step: RestoreStep) => void into.push(step);
 
-  test('restores into temporary databases, checks them, and swaps the names; the old ones stay', async () => {
+  test('restore apply loads into temporary databases, checks them, and swaps the names; the old ones stay', async () => {
     const { plan, options } = await fixture.target('plain');
     const seen: RestoreStep[] = [];
     expect(await restoreAndSwapDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
@@ -93,7 +93,7 @@ describeWithPostgres('restore apply', () => {
     });
   });
 
-  test('the use cases preview, apply and undo a plan, and remove what it has left', async () => {
+  test('a plan can be previewed, applied and undone, and its leftover databases removed', async () => {
     const { plan, options } = await fixture.target('direct');
     const { folder: cwd, network, keys } = fixture;
     await writeFile(join(cwd, 'ledgerhold.yaml'), renderDemoConfig(network, (await generateAgeIdentity()).recipient));
@@ -202,7 +202,7 @@ describeWithPostgres('restore apply', () => {
     return { ...options, source: (component) => ({ url: Object.assign(url(component), { username: role }).href }) };
   };
 
-  test('restores its databases in parallel, unless there is only one job', async () => {
+  test('restore apply loads its databases in parallel, unless there is only one job', async () => {
     for (const [jobs, isSideBySide] of [
       [1, false],
       [2, true],
@@ -215,7 +215,7 @@ describeWithPostgres('restore apply', () => {
     }
   });
 
-  test('a server with few connections gets fewer jobs; with too few, the same plan goes on later', async () => {
+  test('a restore uses fewer jobs on a server with few connections; with too few, it can be continued later', async () => {
     const { plan, options } = await fixture.target('few');
     const { server } = fixture.network;
     const admin = await connectPostgres(server.url('postgres'));
@@ -239,7 +239,7 @@ describeWithPostgres('restore apply', () => {
     expect(granted.at(-1)).toBe(2);
   });
 
-  test('cancels a statement that a killed attempt left running in its temporary database', async () => {
+  test('restore apply cancels a statement that a killed attempt left running in its temporary database', async () => {
     const { plan, options } = await fixture.target('orphan');
     const abort = new AbortController();
     const onStep = () => abort.abort(new Error('enough'));
@@ -378,7 +378,7 @@ describeWithPostgres('restore apply', () => {
     await client.end();
   });
 
-  test('creates the databases if they do not exist', async () => {
+  test('restore apply creates the databases if they do not exist', async () => {
     const { plan, options } = await fixture.target('fresh');
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
@@ -407,7 +407,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('back')).toContain('back_app_validator-1-1');
   });
 
-  test('is undone as a whole or not at all', async () => {
+  test('a restore is undone completely or not at all', async () => {
     const { plan, options } = await fixture.target('whole');
     await restoreAndSwapDatabases(plan, options);
     const app = {
@@ -461,7 +461,7 @@ describeWithPostgres('restore apply', () => {
     expect((await undoDatabaseRestores(plan, both)).map(({ outcome }) => outcome)).toEqual(['untouched', 'back']);
   });
 
-  test('replaces no database of another participant, and none of another component', async () => {
+  test('restore apply replaces no database of another participant, and none of another component', async () => {
     const { plan, options } = await fixture.target('others');
     await restoreAndSwapDatabases(plan, options);
     await sql('others_participant', `UPDATE participant.common_node_id SET identifier = 'bigbank'`);
@@ -482,7 +482,7 @@ describeWithPostgres('restore apply', () => {
     expect(await rowsIn('others_third')).toBeGreaterThan(0);
   });
 
-  test('refuses to remove what only a superuser may, and removes nothing', async () => {
+  test('removing a leftover database is refused if only a superuser may drop it', async () => {
     const { plan, options, admin } = await ownedBy('subscriber', 'subscribed');
     await sql(
       'subscribed_app',
@@ -536,12 +536,12 @@ describeWithPostgres('restore apply', () => {
         { ...options, decrypt: createAgeDecryption((await generateAgeIdentity()).identity) },
       ],
     ],
-  ])('refuses %s', async (_, name, change) => {
+  ])('restore apply refuses %s', async (_, name, change) => {
     const { plan, options } = await fixture.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
     await expect(restoreAndSwapDatabases(...(await change(plan, options)))).rejects.toMatchObject({ name });
   });
 
-  test('refuses databases that are in use, before anything is restored', async () => {
+  test('restore apply refuses databases that are in use, before anything is restored', async () => {
     const { plan, options } = await fixture.target('used');
     const client = await connectPostgres(`${fixture.network.server.url('used_participant')}?application_name=canton`);
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
@@ -555,7 +555,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('used')).toEqual(['used_app', 'used_participant']);
   });
 
-  test('renames nothing if a client connects meanwhile', async () => {
+  test('restore apply renames nothing if a client connects meanwhile', async () => {
     const { plan, options } = await fixture.target('late');
     let client: ReturnType<typeof connectPostgres> | undefined;
     const onStep = ({ kind }: RestoreStep) => {
@@ -589,7 +589,7 @@ describeWithPostgres('restore apply', () => {
     expect(steps.map(({ kind }) => kind)).toContain('found-checked');
   });
 
-  test('never touches a database that it did not create', async () => {
+  test('restore apply never touches a database that it did not create', async () => {
     const { plan, options } = await fixture.target('foreign');
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     await admin.query('CREATE DATABASE "foreign_app_validator-1-1"');

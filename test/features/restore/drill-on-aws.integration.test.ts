@@ -97,18 +97,21 @@ test.each([
   expect(json()).toMatchObject({ code: `DRILL_${outcome.toUpperCase()}`, set: 'toy-1/1', outcome });
 });
 
-test('--start is refused, because the test would pass without it', async () => {
+test('--start is refused for a restore test on AWS, which would pass without starting the node', async () => {
   fake.onStart = (execution) => execution.end('ABORTED');
   const stderr = expect.stringContaining('--start has no effect');
   expect(await runCli(['drill', '--start', 'true'], { cwd: folder })).toMatchObject({ exit: 2, stderr });
   expect(fake.executions.size).toBe(0);
 });
 
-test.each(['--dir', '--identity', '--jobs', '--binary'])('%s gets a warning, and the test runs', async (option) => {
-  fake.onStart = (execution) => execution.end('ABORTED');
-  expect((await runCli(['drill', option, '2'], { cwd: folder })).stderr).toContain(`${option} has no effect`);
-  expect(fake.executions.size).toBe(1);
-});
+test.each(['--dir', '--identity', '--jobs', '--binary'])(
+  'a restore test on AWS warns about %s, and still runs',
+  async (option) => {
+    fake.onStart = (execution) => execution.end('ABORTED');
+    expect((await runCli(['drill', option, '2'], { cwd: folder })).stderr).toContain(`${option} has no effect`);
+    expect(fake.executions.size).toBe(1);
+  },
+);
 
 test('chain options give a warning when the node is not a chain', async () => {
   const vault = createFolderVault(join(folder, 'vault'));

@@ -42,7 +42,7 @@ const serving = (port: number, onceAsked = '') => `
     setTimeout(() => { ${onceAsked} }, 500);
   }).listen(${port}, '127.0.0.1')`;
 
-test('a node that stays healthy passes, and nothing of it is left', async () => {
+test('a restore test passes if the started node stays healthy, and leaves nothing behind', async () => {
   const [port = 0] = await reserveFreePorts(1);
   const url = `http://127.0.0.1:${port}/health`;
   expect(await rehearse(serving(port), url)).toMatchObject([

@@ -52,7 +52,7 @@ describeWithPostgres('a restore test', () => {
     throw new Error(`no key like ${ending}`);
   };
 
-  test('restores a backup in isolation, finds the recorded positions, and measures the time', async () => {
+  test('a restore test restores a backup in isolation, finds the recorded positions, and measures the time', async () => {
     const result = await drillSet('validator-1', 1, options());
     expect(result.steps.map(({ name, outcome }) => `${name}: ${outcome}`)).toEqual([
       'prove the set: passed',
@@ -67,7 +67,7 @@ describeWithPostgres('a restore test', () => {
     expect(running).toBe(0);
   });
 
-  test('needs only a vault and its keys, and then leaves no record', async () => {
+  test('a restore test needs only a vault and its keys, and then leaves no record', async () => {
     await writeFile(join(fixture.folder, 'drill-identity.txt'), fixture.identity);
     const access = { vault: fixture.vault.url, publicKey: [fixture.keys.publicKey] };
     const ctx = createTestVaultContext({ cwd: fixture.folder }, access);
@@ -96,7 +96,7 @@ describeWithPostgres('a restore test', () => {
     expect([report.status, report.findings]).toEqual(['proven', []]);
   });
 
-  test('fails if a dump differs from the manifest', async () => {
+  test('a restore test fails if a dump differs from the manifest', async () => {
     const { vault, path } = await copied('flipped');
     const file = path(await keyOf(/participant\.dump/));
     const bytes = await readFile(file);
@@ -111,7 +111,7 @@ describeWithPostgres('a restore test', () => {
     expect(running).toBe(0);
   });
 
-  test('the result is unknown if the key does not decrypt the backup', async () => {
+  test('a restore test gives no verdict if the key does not decrypt the backup', async () => {
     const decrypt = createAgeDecryption((await generateAgeIdentity()).identity);
     const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), decrypt });
     expect([outcome, steps.at(-1)?.text]).toEqual(['unknown', expect.stringMatching(/^WrongIdentity/)]);
@@ -124,7 +124,7 @@ describeWithPostgres('a restore test', () => {
       () => ({ startServer: () => Promise.reject(new NoPostgresTools('no initdb', 'Install it.')) }),
       'NoPostgresTools',
     ],
-  ])('the result is unknown when %s', async (_, change, name) => {
+  ])('a restore test gives no verdict when %s', async (_, change, name) => {
     const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), ...change() });
     expect([outcome, steps.at(-1)?.text.split(':')[0]]).toEqual(['unknown', name]);
   });

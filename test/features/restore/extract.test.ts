@@ -23,7 +23,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('a component of the newest backup is written to a new file that only its owner can read', async () => {
+test('extracting a component of the newest backup writes a new file that only its owner can read', async () => {
   const ctx = createTestVaultContext({ cwd }, { vault: 'vault', publicKey: [keys.publicKey] });
   const request = { component: 'participant', to: 'participant.dump' };
   const result = await extractComponent(ctx, request);
@@ -34,7 +34,7 @@ test('a component of the newest backup is written to a new file that only its ow
   await expect(extractComponent(ctx, request)).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('without a public key, the named backup is written with a warning', async () => {
+test('without a public key, the named backup is extracted with a warning', async () => {
   const events: ProgressEvent[] = [];
   const ctx = createTestVaultContext({ cwd, events }, { vault: 'vault' });
   expect(await extractComponent(ctx, { component: 'participant', to: 'x', set: '1' })).toMatchObject({

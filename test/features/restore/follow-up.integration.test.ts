@@ -64,7 +64,7 @@ test('an approval records the approver and the reason', async () => {
   assertMatchesSchema(ApprovalJson, result);
 });
 
-test('resuming changes nothing if no restore blocks the backups', async () => {
+test('`restore resume` changes nothing if no restore blocks the backups', async () => {
   const result = await unblockBackupsAfterRestore(ctx, {});
   expect(result).toEqual({ status: 'RESUMED', node: 'bank-users', ended: null, reused: [], replaced: [] });
   assertMatchesSchema(ResumedBackupsJson, toResumedBackupsJson(result));
@@ -79,7 +79,7 @@ test('a missing user is listed by a dry run, and created by a real one', async (
   expect(participant.state.users.has('alice')).toBe(true);
 });
 
-test('deduplication is pending until the synchronizer has passed the stop plus the tolerance', async () => {
+test('the wait for command deduplication lasts until synchronizer time passes the stop time plus the tolerance', async () => {
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';

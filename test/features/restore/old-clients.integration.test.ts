@@ -38,7 +38,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
   });
   afterAll(() => server.stop());
 
-  test('clients that can write stop a restore, and read-only ones do not', async () => {
+  test('clients of the old RDS instance block a restore if they can write, but not if they are read-only', async () => {
     const url = server.url('postgres');
     expect(await clientsAt(url)).toMatchObject([{ instance: 'main', clients: [] }]);
     const admin = await connectPostgres(`${url}?application_name=canton`);
@@ -55,7 +55,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     await monitor.end();
   });
 
-  test('clients are unknown if the instance does not answer, or no login is configured', async () => {
+  test('an old instance’s clients are unknown if the instance does not answer, or no login is configured', async () => {
     const gone = new URL(server.url('postgres'));
     gone.username = 'nobody';
     for (const found of [await clientsAt(gone.href), await clientsAt('', '{ rds: old }')]) {

@@ -31,14 +31,14 @@ describe('free space on a server', () => {
     return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
   };
 
-  test('is enough if it covers the databases’ total size', async () => {
+  test('free space is enough if it covers the databases’ total size', async () => {
     expect(await found(both(120e6))).toEqual([
       [[], []],
       [[], []],
     ]);
   });
 
-  test('is uncertain with less, and reported once per server', async () => {
+  test('free space below the databases’ total size is uncertain, and reported once per server', async () => {
     const why = "the server's disk has 119 MB free, and app and participant need up to 120 MB";
     expect(await found(both(119e6))).toEqual([
       [[], [why]],
@@ -46,7 +46,7 @@ describe('free space on a server', () => {
     ]);
   });
 
-  test('is insufficient if not even the data fits', async () => {
+  test('free space is insufficient if not even the data fits', async () => {
     const why = "the server's disk has 49.0 MB free, and app and participant need at least 50.0 MB";
     expect(await found(both(49e6))).toEqual([
       [[why], []],
@@ -54,13 +54,13 @@ describe('free space on a server', () => {
     ]);
   });
 
-  test('is compared with the database in use if the receipt has no size', async () => {
+  test('free space is compared with the live database if the backup recorded no size', async () => {
     const [doubt] = await found([wanted('app', 60e6, { dump: 60e6, now: 80e6 })]);
     expect(doubt).toEqual([[], ["the server's disk has 60.0 MB free, and app needs up to 80.0 MB"]]);
   });
 });
 
-test('a server older than the backed-up one is a warning', () => {
+test('restoring to an older PostgreSQL version than the backup’s gives a warning', () => {
   expect(listWarningsIfServerOlder('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
   for (const captured of ['15.18', '14.2', undefined])
     expect(listWarningsIfServerOlder(captured, { version: 15 })).toEqual([]);

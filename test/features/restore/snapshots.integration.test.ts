@@ -124,7 +124,7 @@ beforeEach(async () => {
 });
 
 describe('a restore of snapshots', () => {
-  test('restores into new instances, waits for them, and reports their endpoints', async () => {
+  test('a snapshot restore creates new instances, waits for them, and reports their endpoints', async () => {
     const { copies, positionsUnknown } = await restoreSnapshots(plan, options);
     expect(copies).toEqual([
       {
@@ -146,7 +146,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual(['restore db-app-toy-1-1', 'restore db-ledger-toy-1-1', 'add db-ledger-toy-1-1-1']);
   });
 
-  test('creates one instance for a snapshot that has several components', async () => {
+  test('a snapshot restore creates one instance for a snapshot that has several components', async () => {
     const [first] = plan.components;
     if (first === undefined) throw new Error('a plan has components');
     const together = { ...plan, components: plan.components.map((each) => ({ ...each, target: first.target })) };
@@ -156,19 +156,19 @@ describe('a restore of snapshots', () => {
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(1);
   });
 
-  test('continues after an interruption with its own existing instances', async () => {
+  test('a snapshot restore continues after an interruption with its own existing instances', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
     await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
     await restoreSnapshots(plan, options);
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
   });
 
-  test('reports the components whose positions could not be read', async () => {
+  test('a snapshot restore reports the components whose positions could not be read', async () => {
     heights['ledger'] = undefined;
     expect(await restoreSnapshots(plan, options)).toMatchObject({ positionsUnknown: ['ledger'] });
   });
 
-  test('detects a fork by querying the restored databases', async () => {
+  test('a snapshot restore detects a fork by querying the restored databases', async () => {
     heights['app'] = 8;
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
       name: 'RestoredDiffers',
@@ -180,7 +180,7 @@ describe('a restore of snapshots', () => {
     ['gone', async () => undefined, 'RDS does not have it'],
     ['being copied', async () => ({ status: 'copying', tags: {} }), 'its status is copying'],
     ['another run’s', async () => ({ status: 'available', tags: { 'ledgerhold:fence': '2' } }), 'its tags'],
-  ])('makes nothing where a snapshot is %s', async (_, snapshot, why) => {
+  ])('a snapshot restore creates nothing if a snapshot is %s', async (_, snapshot, why) => {
     options = { ...options, copies: { ...rds.copies, snapshot } };
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
       name: 'SnapshotGone',
@@ -189,20 +189,20 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual([]);
   });
 
-  test('never touches an instance that it did not create', async () => {
+  test('a snapshot restore never touches an instance that it did not create', async () => {
     rds.made.set('db-ledger-toy-1-1', { tags: { team: 'another' }, looks: 9, members: 1 });
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'InstanceNameTaken' });
     expect(rds.calls).toEqual([]);
   });
 
-  test('does not start while a client can still write', async () => {
+  test('a snapshot restore does not start while a client can still write', async () => {
     const { fencedBy: _, ...open } = options;
     await expect(restoreSnapshots(plan, open)).rejects.toMatchObject({ name: 'FenceMissing' });
     expect(rds.calls).toEqual([]);
   });
 
   test.each(['failed', 'inaccessible-encryption-credentials', 'a status of next year'])(
-    'fails with a named error when a copy is %s',
+    'a snapshot restore fails with a named error when a copy is %s',
     async (status) => {
       rds.status.of = () => status;
       await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
@@ -212,12 +212,12 @@ describe('a restore of snapshots', () => {
     },
   );
 
-  test('does not wait for ever', async () => {
+  test('a snapshot restore times out instead of waiting forever', async () => {
     rds.status.of = () => 'creating';
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'RestoreTooSlow' });
   });
 
-  test('a preview lists what would be created, and creates nothing', async () => {
+  test('a dry run of a snapshot restore lists what would be created, and creates nothing', async () => {
     const previews = await previewSnapshotRestores(plan, options);
     expect(previews).toEqual([
       { component: 'app', identifier: 'db-app-toy-1-1', step: { next: 'restore' } },
@@ -240,7 +240,7 @@ describe('a restore to points in time', () => {
     options = { ...options, copies: { ...rds.copies, snapshot: async () => undefined } };
   });
 
-  test('creates instances named after their times, and checks the invariants', async () => {
+  test('a point-in-time restore creates instances named after their times, and checks their consistency', async () => {
     const { copies } = await restoreSnapshots(plan, options);
     expect(copies.map(({ identifier, old }) => [identifier, old])).toEqual([
       ['db-now-toy-1-20261101t010000z', 'db-now'],
@@ -253,14 +253,14 @@ describe('a restore to points in time', () => {
   test.each([
     ['shorter', { from: 0, to: Date.parse('2026-11-01T01:00:30Z'), now: 0 }, 'reaches from'],
     ['missing', undefined, 'RDS keeps no log of it'],
-  ])('makes nothing where a log is %s', async (_, window, why) => {
+  ])('a point-in-time restore creates nothing if a log is %s', async (_, window, why) => {
     reach = window;
     const refused = { name: 'OutsideLog', message: expect.stringContaining(why) };
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refused);
     expect(rds.calls).toEqual([]);
   });
 
-  test('continues after an interruption, even if the log has advanced', async () => {
+  test('a point-in-time restore continues after an interruption, even if the log has advanced', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
     await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
     reach = undefined;

@@ -83,7 +83,7 @@ const served = ({ node, ports }: ReturnType<typeof chainServer>) => {
 };
 
 describe('serving a chain', () => {
-  test('applies changed settings from the next scheduled time, without a restart', async () => {
+  test('serve applies a chain’s changed settings from the next scheduled time, without a restart', async () => {
     const fixture = chainServer('2026-11-21T01:00Z', { enabled: false, timesADay: 4 });
     served(fixture);
     await fixture.time.pass('2026-11-21T07:00Z');
@@ -103,7 +103,7 @@ describe('serving a chain', () => {
     expect(fixture.pings).toHaveLength(3);
   });
 
-  test('runs again at once while runs hit the block limit, and then waits for the schedule', async () => {
+  test('serve repeats a chain’s backup at once while it hits the block limit, and then waits for the schedule', async () => {
     const fixture = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     fixture.long.runs = 3;
     served(fixture);
@@ -116,7 +116,7 @@ describe('serving a chain', () => {
     expect((await runSchedulerOnce([once.node], once.ports, AbortSignal.any([]))).slots).toHaveLength(2);
   });
 
-  test('--once skips a chain that is not due', async () => {
+  test('serve --once skips a chain that is not due', async () => {
     const fixture = chainServer('2026-11-21T07:00Z', { enabled: false, timesADay: 4 });
     const once = async () => (await runSchedulerOnce([fixture.node], fixture.ports, AbortSignal.any([]))).slots;
     expect(await once()).toEqual([]);

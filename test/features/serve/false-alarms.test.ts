@@ -30,7 +30,7 @@ test('after a key rotation, the second vault verifies with the new key before th
   expect(await verifyWith(generateKeys().publicKey)).toBe('violated');
 });
 
-test('an unreadable vault pages although a failed run has warned already', async () => {
+test('an unreadable vault pages the operator even if a failed run has already warned', async () => {
   const sent: Notification[] = [];
   const channels = [{ name: 'test', send: async (each: Notification) => void sent.push(each) }];
   const alarms = createAlarmBoard({ network: 'net', clock: { now: () => SEALED_AT }, channels, warn: () => {} });

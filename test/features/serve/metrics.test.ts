@@ -34,7 +34,7 @@ function createService() {
   return { time, alarms, assess, backup, ports, scrape, monitor: () => assessAndUpdateAlarms(ports, signal) };
 }
 
-test('nothing is green before the first checks, and a scrape does not run them', async () => {
+test('no metric reports healthy before the first checks, and a scrape does not run them', async () => {
   const { scrape, assess } = createService();
   const samples = await scrape();
   expect(samples).toContain('restorable{node="a",state="unknown"} 1');
@@ -74,7 +74,7 @@ test.each([
   [901, true],
   [-901, true],
   [901, false],
-])('%i s without checks are stale (checked before: %s)', async (seconds, hasChecked) => {
+])('metrics go stale after %i s without checks (checked before: %s)', async (seconds, hasChecked) => {
   const { scrape, monitor, time } = createService();
   if (hasChecked) await monitor();
   time.seconds += seconds;

@@ -57,7 +57,7 @@ async function program(name: string, code: string) {
 }
 
 describe('a notifying command', () => {
-  test('gets the notification on stdin and in its environment, and none of our other variables', async () => {
+  test('a notification command gets the notification on stdin and in its environment, and none of our other variables', async () => {
     const code = `import { readFileSync, writeFileSync } from 'node:fs';
       const { SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT } = process.env;
       writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT }));`;
@@ -69,7 +69,7 @@ describe('a notifying command', () => {
     });
   });
 
-  test('a command that fails, is missing or ignores its input does not count as notified', async () => {
+  test('a notification command that fails, is missing or ignores its input does not count as notified', async () => {
     const failing = await program('fails', `console.error('no mail server'); process.exitCode = 3;`);
     await expect(failing.send(notice, signal)).rejects.toThrow('it exited with 3');
     const missing = createCommandChannel({ argv: [join(dir, 'none')], cwd: dir, env: {} });
@@ -77,7 +77,7 @@ describe('a notifying command', () => {
     await (await program('deaf', 'process.exitCode = 0;')).send({ ...notice, what: 'x'.repeat(200_000) }, signal);
   });
 
-  test('is killed on shutdown, even if it has left a child process', async () => {
+  test('a notification command is killed on shutdown, even if it has left a child process', async () => {
     const code = `import { spawn } from 'node:child_process';
       spawn(process.execPath, ['-e', 'setTimeout(() => {}, 3000)'], { stdio: 'inherit' });`;
     const controller = new AbortController();
@@ -105,7 +105,7 @@ async function receiver(...statuses: number[]) {
 }
 
 describe('a webhook', () => {
-  test('gets the notice as JSON, signed together with its time', async () => {
+  test('a webhook gets the notification as JSON, signed together with its time', async () => {
     const { calls, options, server } = await receiver(204);
     await using _ = server;
     await createWebhookChannel({ ...options, secret: async () => 'shared' }).send(notice, signal);
@@ -120,7 +120,7 @@ describe('a webhook', () => {
     );
   });
 
-  test('temporary failures are tried three times, and permanent ones once', async () => {
+  test('a webhook is tried three times on temporary failures, and once on permanent ones', async () => {
     const heals = await receiver(503, 200);
     await using _ = heals.server;
     await createWebhookChannel(heals.options).send(notice, signal);
@@ -142,7 +142,7 @@ describe('a webhook', () => {
     expect(gone.calls).toHaveLength(1);
   });
 
-  test('redirects are never followed', async () => {
+  test('a webhook’s redirects are never followed', async () => {
     const { options, server, calls } = await receiver(302);
     await using _ = server;
     await expect(pingDeadMansSwitch(options, signal)).rejects.toThrow('it answered 302, a redirect');
@@ -183,7 +183,7 @@ describe('alarm notifications', () => {
     return { alarms, sent, state, warnings, time, aMinuteLater: () => time.pass('2026-11-21T04:01:00Z') };
   }
 
-  test('notifies once when an alarm is raised, and once when it clears', async () => {
+  test('serve notifies once when an alarm is raised, and once when it clears', async () => {
     const { alarms, sent } = board();
     for (let n = 0; n < 3; n += 1) await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
     await alarms.raise('RUN_FAILED', 'a', 'slot-2 TypeError', { what: 'down still' }, signal);
@@ -200,13 +200,13 @@ describe('alarm notifications', () => {
     ]);
   });
 
-  test('sends external text as one line, without terminal control characters', async () => {
+  test('a notification shows external text as one line, without terminal control characters', async () => {
     const { alarms, sent } = board();
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'no database x\u001b[2J\na: sealed' }, signal);
     expect(sent).toEqual([String.raw`a RUN_FAILED raised no database x\u001b[2J\na: sealed`]);
   });
 
-  test('keeps unsent notifications, and sends them later in order', async () => {
+  test('serve keeps unsent notifications, and sends them later in order', async () => {
     const { alarms, sent, state, warnings, aMinuteLater } = board();
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -223,7 +223,7 @@ describe('alarm notifications', () => {
     expect(sent).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared the problem has ended']);
   });
 
-  test('sends unsent notifications at the next start, once, before newer ones', async () => {
+  test('serve sends unsent notifications at the next start, once, before newer ones', async () => {
     const queue = createJsonStore<readonly Notification[]>(join(dir, 'kept', 'queue.json'));
     const first = board(queue);
     first.state.down = true;
@@ -239,7 +239,7 @@ describe('alarm notifications', () => {
     expect(await readdir(join(dir, 'kept'))).toEqual([]);
   });
 
-  test('warns and continues if state cannot be saved for the next start', async () => {
+  test('serve warns and continues if state cannot be saved for the next start', async () => {
     await writeFile(join(dir, 'file'), '');
     const { alarms, sent, warnings, state, aMinuteLater } = board(
       createJsonStore<readonly Notification[]>(join(dir, 'file', 'queue.json')),
@@ -253,7 +253,7 @@ describe('alarm notifications', () => {
     expect(sent).toEqual(['a RUN_FAILED raised down']);
   });
 
-  test('skips a notification that is permanently refused, and says which', async () => {
+  test('serve skips a notification that is permanently refused, and says which', async () => {
     const { alarms, sent, warnings, aMinuteLater } = board();
     await alarms.raise('RUN_FAILED', 'refused', '1', { what: 'long' }, signal);
     expect(warnings[1]).toContain('sent again later: refused: RUN_FAILED raised: it answered 413');
@@ -265,7 +265,7 @@ describe('alarm notifications', () => {
     expect(warnings.filter((line) => line === refused)).toHaveLength(1);
   });
 
-  test('skips a notification that alone keeps failing, and loses none while all fail', async () => {
+  test('serve skips a notification if only that one keeps failing, and drops none while all fail', async () => {
     const { alarms, sent, state, warnings, time } = board();
     await alarms.raise('RUN_FAILED', 'poison', '1', { what: 'odd' }, signal);
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -284,7 +284,7 @@ describe('alarm notifications', () => {
     );
   });
 
-  test('notifies of a lasting fault once across restarts, and then of its end', async () => {
+  test('serve notifies of a lasting fault once across restarts, and then of its end', async () => {
     const file = createJsonStore<KnownAlarms>(join(dir, 'known', 'alarms.json'));
     const started = async () => board(undefined, { before: (await file.read()) ?? {}, file });
     for (const sent of [['a RUN_FAILED raised down'], []]) {
@@ -300,7 +300,7 @@ describe('alarm notifications', () => {
     expect(await file.read()).toBeUndefined();
   });
 
-  test('warns once that sent notifications cannot be remembered across a restart', async () => {
+  test('serve warns once that sent notifications cannot be remembered across a restart', async () => {
     await writeFile(join(dir, 'no-folder'), '');
     const { alarms, sent, warnings } = board(undefined, {
       before: {},
@@ -311,7 +311,7 @@ describe('alarm notifications', () => {
     expect(warnings.filter((line) => line.includes('may send the same notifications again'))).toHaveLength(1);
   });
 
-  test('after a restart, notifies that an earlier alarm cleared without raising it again', async () => {
+  test('after a restart, serve notifies that an earlier alarm cleared without raising it again', async () => {
     const { alarms, sent } = board();
     alarms.adopt('RUN_FAILED', 'a', 'slot-1 TypeError');
     await alarms.raise('RUN_FAILED', 'a', 'slot-1 TypeError', { what: 'down' }, signal);
@@ -321,7 +321,7 @@ describe('alarm notifications', () => {
 });
 
 describe('the free space check', () => {
-  test('requires 20 percent more space than the last backup took, and none before the first', async () => {
+  test('the free space check requires 20 percent more than the last backup took, and nothing before the first', async () => {
     await assertSpaceForNextSet(dir, undefined, async () => 0);
     await assertSpaceForNextSet(dir, 100, async () => 120);
     await expect(assertSpaceForNextSet(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);

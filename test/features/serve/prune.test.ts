@@ -23,7 +23,7 @@ async function loadWithThreeBackups(nodes = [SET_NODE], more = 'retention: { kee
   return folder.load(nodes, { more });
 }
 
-test('a dry run changes nothing, and lists what the real run then removes', async () => {
+test('a dry run of prune changes nothing, and lists what the real run then removes', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE, CHAIN_NODE_CONFIG]);
   const before = await listKeys();
   const dry = await pruneBackups(ctx, { dryRun: true });
@@ -61,11 +61,11 @@ test('a damaged backup expires only on request, and only if a newer one is intac
   expect(pruned?.error?.message).toMatch(/^toy-1\/3: [^;]*$/);
 });
 
-test('a vault that is not there is refused', async () => {
+test('prune refuses a vault that does not exist', async () => {
   await expect(pruneBackups(await folder.load([SET_NODE]), {})).rejects.toThrow('has no backups');
 });
 
-test('a vault of another network is left alone', async () => {
+test('prune leaves another network’s vault alone', async () => {
   const ctx = await loadWithThreeBackups();
   const before = await listKeys();
   const foreign = { ...ctx, config: { ...ctx.config, network: 'other' as typeof ctx.config.network } };
@@ -74,7 +74,7 @@ test('a vault of another network is left alone', async () => {
   expect(await listKeys()).toEqual(before);
 });
 
-test('the newest backup that was read stays, and a damaged one does not count toward retention', async () => {
+test('prune keeps the newest backup that was verified by reading, and does not count a damaged one', async () => {
   const ctx = await loadWithThreeBackups();
   const results = [
     { kind: 'read', seq: 1, files: [] },

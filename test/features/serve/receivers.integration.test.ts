@@ -60,7 +60,7 @@ async function openBoard(env: Record<string, string>, timeoutMs?: number) {
 }
 
 describe('an alarm', () => {
-  test('reaches each service in its format, and clearing it resolves the same alert', async () => {
+  test('an alarm reaches each service in its format, and clearing it resolves the same alert', async () => {
     await using services = await startServices();
     const { alarms } = await openBoard(services.env);
     await alarms.raise('RPO_EXCEEDED', 'shop', '', { what: 'cnadmin@db is unreachable' }, signal);
@@ -111,7 +111,7 @@ describe('an alarm', () => {
 });
 
 describe('notify test', () => {
-  test('raises and clears an alarm at each receiver, and does not ping', async () => {
+  test('`notify test` raises and clears an alarm at each receiver, and sends no heartbeat', async () => {
     await using services = await startServices();
     const { exit, stdout } = await runCli(['notify', 'test'], { cwd, env: services.env });
     expect(exit).toBe(0);
@@ -120,7 +120,7 @@ describe('notify test', () => {
     expect(services.received.pagerDuty).toMatchObject([{ event_action: 'trigger' }, { event_action: 'resolve' }]);
   });
 
-  test('reports a failing receiver with a remedy, and without its secret', async () => {
+  test('`notify test` reports a failing receiver with a remedy, and without its secret', async () => {
     await using services = await startServices({ teams: 'refuses' });
     const { exit, stdout, json } = await runCli(['notify', 'test', '--json'], { cwd, env: services.env });
     expect(exit).toBe(4);
@@ -138,7 +138,7 @@ describe('notify test', () => {
     ['slack', {}, 'SLACK_URL is not set'],
     ['slack', { SLACK_URL: 'xoxb-secret' }, 'notify.slack.url is not a web address'],
     ['webhook', {}, 'has no notify.webhook'],
-  ])('--only %s with %j fails with: %s', async (receiver, env, message) => {
+  ])('`notify test --only %s` with %j fails with: %s', async (receiver, env, message) => {
     await using services = await startServices();
     const { exit, stdout, stderr } = await runCli(['notify', 'test', '--only', receiver], { cwd, env });
     expect(exit).not.toBe(0);

@@ -97,21 +97,21 @@ describe('the order of a round of backups', () => {
     return { ...served, listStarts: () => served.runs().filter((line) => line.includes('sync')) };
   }
 
-  test('backs up the sequencer after its members’ runs have ended, successfully or not', async () => {
+  test('serve backs up the sequencer after its members’ runs have ended, successfully or not', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T09:00Z');
     expect(listStarts()).toEqual(['11-21T04:20 sync 11-21T04:00', '11-21T08:20 sync 11-21T08:00']);
   });
 
-  test('waits for a stuck member for a quarter of the interval', async () => {
+  test('serve waits for a stuck member for a quarter of the interval', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 600, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T06:00Z');
     expect(listStarts()).toEqual(['11-21T05:00 sync 11-21T04:00']);
   });
 
-  test('does not wait for a member that is not due', async () => {
+  test('serve does not wait for a member that is not due', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20 });
     start([{ ...node('sync', 2), readers: ['a'] }, node('a')], ports);
     await time.pass('2026-11-21T07:00Z');
@@ -120,7 +120,7 @@ describe('the order of a round of backups', () => {
 });
 
 describe('the serve scheduler', () => {
-  test('backs up at once after a change, and retries with the usual delays', async () => {
+  test('serve backs up at once after a change, and retries with the usual delays', async () => {
     let change: Date | undefined;
     let attempts = 0;
     const { time, ports, runs } = server('2026-11-21T04:00Z', {
@@ -141,7 +141,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test('raises the alarm of a running node only if a second check confirms it, and keeps it while that cannot run', async () => {
+  test('serve raises a running node’s alarm only if a second check confirms it, and keeps it while checks cannot run', async () => {
     const problem = toTestAssessment([{ id: 'replication', subject: 'a', alarm: 'REPLICATION_UNSAFE' }]);
     const fine = toTestAssessment([]);
     const unchecked = { ...fine, notChecked: [{ id: 'replication', title: '', subject: 'a', reason: 'down' }] };
@@ -161,7 +161,7 @@ describe('the serve scheduler', () => {
     expect(listNotices()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
   });
 
-  test('runs the newest missed backup at once, then on schedule, each followed by retention and the copy', async () => {
+  test('serve runs the newest missed backup at once, then on schedule, each followed by retention and the copy', async () => {
     const { time, ports, done } = server('2026-11-21T06:30Z');
     start([node('a')], ports);
     await time.pass('2026-11-21T08:01Z');
@@ -177,7 +177,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test('after a restart, does not repeat a finished backup but completes the steps after it', async () => {
+  test('after a restart, serve does not repeat a finished backup but completes the steps after it', async () => {
     const { time, ports, done, runs } = server('2026-11-21T06:30Z', {
       isSealed: async (_, slot) => slot < '2026-11-21T08',
     });
@@ -187,7 +187,7 @@ describe('the serve scheduler', () => {
     expect(done[0]).toBe('11-21T06:30 a retained');
   });
 
-  test('retries a failed backup with backoff until the next is due, and notifies once of failure and recovery', async () => {
+  test('serve retries a failed backup with backoff until the next is due, and notifies once of failure and recovery', async () => {
     let failing = true;
     const backup = async (): Promise<RunResult> => {
       if (failing) throw new TypeError('the database is down');
@@ -251,7 +251,7 @@ describe('the serve scheduler', () => {
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
   });
 
-  test('backs up two nodes at a time, and starts the next when one ends or has run for five minutes', async () => {
+  test('serve backs up two nodes at a time, and starts the next when one ends or has run for five minutes', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       await time.pause(name < 'c' ? 48 * HOUR : 60);
       return sealed(`${name}/1`);
@@ -266,7 +266,7 @@ describe('the serve scheduler', () => {
     expect(done.filter((line) => line.endsWith('copied'))).toEqual(['11-21T00:07 copied']);
   });
 
-  test('continues backups and deliveries while the second vault hangs', async () => {
+  test('serve continues backups and deliveries while the second vault hangs', async () => {
     let deliveries = 0;
     const copy = () => new Promise<never>(() => {});
     const deliver = async () => void deliveries++;
@@ -276,7 +276,7 @@ describe('the serve scheduler', () => {
     expect([runs().length, deliveries]).toEqual([2, 3]);
   });
 
-  test('retries a failed copy without a second run', async () => {
+  test('serve retries a failed copy without a second run', async () => {
     let calls = 0;
     const copy = async () => (++calls < 3 ? Promise.reject(new Error('not mounted')) : []);
     const { time, ports, runs, listNotices } = server('2026-11-21T00:00Z', { copy });
@@ -289,7 +289,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test.each(['2026-11-20', '2026-11-22'])('follows the clock when it is set to %s', async (day) => {
+  test.each(['2026-11-20', '2026-11-22'])('serve follows the clock when it is set to %s', async (day) => {
     const { time, ports, runs } = server('2026-11-21T06:30Z');
     start([node('a')], ports);
     await time.pass('2026-11-21T06:40Z');
@@ -302,7 +302,7 @@ describe('the serve scheduler', () => {
     ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
   });
 
-  test('rechecks the current scheduled time when the clock goes back', async () => {
+  test('serve rechecks the current scheduled time when the clock goes back', async () => {
     const { time, ports, runs } = server('2026-11-21T07:30Z', { isSealed: async () => false });
     start([node('a')], ports);
     await time.pass('2026-11-21T07:40Z');
@@ -311,7 +311,7 @@ describe('the serve scheduler', () => {
     expect(runs()).toEqual(['11-21T07:30 a 11-21T04:00', '11-21T05:00 a 11-21T04:00']);
   });
 
-  test('on shutdown, aborts and awaits the run without an alarm', async () => {
+  test('on shutdown, serve aborts the running backup and waits for it, without an alarm', async () => {
     const ended: string[] = [];
     const backup = async (_: string, __: string, signal: AbortSignal): Promise<RunResult> => {
       await time.pause(HOUR, signal).catch(() => ended.push('captures aborted'));
@@ -328,7 +328,7 @@ describe('the serve scheduler', () => {
     expect(notices).toEqual([]);
   });
 
-  test('checks again later if another process is running the backup, without an alarm', async () => {
+  test('serve checks again later if another process is running the backup, without an alarm', async () => {
     let turn = 0;
     const backup = async (): Promise<RunResult> => (++turn < 3 ? { outcome: 'running' } : { outcome: 'already' });
     const { time, ports, runs, notices } = server('2026-11-21T04:00Z', { backup });
@@ -338,7 +338,7 @@ describe('the serve scheduler', () => {
     expect(notices).toEqual([]);
   });
 
-  test('raises RPO_EXCEEDED once when no verified backup is recent enough, even while a run hangs, and clears it', async () => {
+  test('serve raises RPO_EXCEEDED once when no verified backup is recent enough, even while a run hangs, and clears it', async () => {
     let hangs = false;
     const backup = async (name: string): Promise<RunResult> => {
       if (hangs) await time.pause(7 * HOUR);
@@ -355,7 +355,7 @@ describe('the serve scheduler', () => {
     expect(listNotices()).toEqual(['11-21T06:05 RPO_EXCEEDED raised', '11-21T11:00 RPO_EXCEEDED cleared']);
   });
 
-  test('does not ping while anything is wrong with any node', async () => {
+  test('serve sends no heartbeat while any node has a problem', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
@@ -366,7 +366,7 @@ describe('the serve scheduler', () => {
     expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
   });
 
-  test('sends heartbeats at the configured interval while healthy, and survives unanswered ones', async () => {
+  test('serve sends heartbeats at the configured interval while healthy, and survives unanswered ones', async () => {
     const logged: string[] = [];
     const ping = () => Promise.reject(new Error('no answer'));
     const { time, ports } = server(
@@ -379,7 +379,7 @@ describe('the serve scheduler', () => {
     expect(logged.filter((line) => line.includes('was not pinged: no answer'))).toHaveLength(7);
   });
 
-  test('copies although retention fails, and tries both again without a second run', async () => {
+  test('serve copies to the second vault even if retention fails, and retries both without a second backup', async () => {
     let failing = true;
     const retain = async () => {
       if (failing) throw new Error('no right to delete');
@@ -397,7 +397,7 @@ describe('the serve scheduler', () => {
 });
 
 describe('serve --once', () => {
-  test('runs what is due for every node, reports failures, and exits', async () => {
+  test('serve --once runs what is due for every node, reports failures, and exits', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
@@ -411,7 +411,7 @@ describe('serve --once', () => {
     expect(listNotices()).toEqual(['11-21T06:30 RUN_FAILED raised']);
   });
 
-  test('copies once for thirty nodes, and reports a failed copy with each', async () => {
+  test('serve --once copies to the second vault once for thirty nodes, and reports a failure for each', async () => {
     let calls = 0;
     const copy = () => Promise.reject(new Error(`copy ${++calls}`));
     const { ports, done } = server('2026-11-21T06:30Z', { copy });
@@ -422,7 +422,7 @@ describe('serve --once', () => {
     expect(done.filter((line) => line.endsWith('ping'))).toEqual([]);
   });
 
-  test('copies the backups of the others while one node is stuck', async () => {
+  test('serve --once copies the other nodes’ backups while one node is stuck', async () => {
     const backup = async (name: string): Promise<RunResult> => {
       if (name === 'a') await time.pause(HOUR);
       return sealed(`${name}/1`);
@@ -434,7 +434,7 @@ describe('serve --once', () => {
     expect((await ends).slots.map(({ node }) => node)).toEqual(['a', 'b']);
   });
 
-  test('raises RPO_EXCEEDED if runs fail for too long after a backup, and ends it, each in a process of its own', async () => {
+  test('separate runs of serve --once raise RPO_EXCEEDED if backups fail for too long, and clear it', async () => {
     let failing = true;
     const backup = async (): Promise<RunResult> => {
       if (failing) throw new Error('down');
@@ -461,7 +461,7 @@ describe('serve --once', () => {
     expect(aged()).toEqual(['11-21T19:10 RPO_EXCEEDED raised', '11-21T21:10 RPO_EXCEEDED cleared']);
   });
 
-  test('waits only once for an unresponsive heartbeat URL, however many nodes there are', async () => {
+  test('serve --once waits only once for an unresponsive heartbeat URL, however many nodes there are', async () => {
     let pings = 0;
     const ping = async () => {
       pings += 1;
@@ -473,7 +473,7 @@ describe('serve --once', () => {
     expect(pings).toBe(1);
   });
 
-  test('exits on a bug in one delivery, even while another is running', async () => {
+  test('serve --once exits on a bug in one delivery, even while another is running', async () => {
     let calls = 0;
     const deliver = async (signal: AbortSignal) => {
       calls += 1;
@@ -486,7 +486,7 @@ describe('serve --once', () => {
     expect(await ended).toEqual(new TypeError('a bug'));
   });
 
-  test('delivers to members at the start, after each backup, and hourly, without blocking backups', async () => {
+  test('serve delivers to members at the start, after each backup, and hourly, without blocking backups', async () => {
     const delivered: string[] = [];
     const deliver = async (signal: AbortSignal) => {
       delivered.push(time.now().toISOString().slice(11, 16));

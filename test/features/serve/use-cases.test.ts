@@ -18,7 +18,7 @@ test('a due backup that already exists is not run again', async () => {
   assertMatchesSchema(ServeJson, toServeJson(result));
 });
 
-test('a failed run is a result, and raises an alarm', async () => {
+test('serve returns a failed run as a result, and raises an alarm', async () => {
   const events: ProgressEvent[] = [];
   const chain = CHAIN_NODE_CONFIG.replace('"http://127.0.0.1:1"', '{ file: ./missing }');
   const result = await serveOnce(await folder.load([chain], { events }));

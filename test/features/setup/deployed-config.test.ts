@@ -8,7 +8,7 @@ describe('what `init --retained` writes', () => {
   test.each([
     ['a block', "network: acme\naws: # ours\n  account: '111111111111' # backups\n  region: eu-central-1\nnodes: []\n"],
     ['one line', "network: acme\naws: { account: '111111111111', region: eu-central-1 } # ours\nnodes: []\n"],
-  ])('is added to `aws` in %s, replaced the next time, and leaves the rest unchanged', (_, text) => {
+  ])('`init --retained` adds to `aws` in %s, replaces that the next time, and leaves the rest unchanged', (_, text) => {
     const written = setAwsRetainedInYaml(text, RETAINED);
     const before = parse(text);
     expect(parse(written)).toEqual({ ...before, aws: { ...before.aws, retained: RETAINED } });
@@ -18,7 +18,7 @@ describe('what `init --retained` writes', () => {
     expect(parse(setAwsRetainedInYaml(written, other)).aws.retained).toEqual(other);
   });
 
-  test('is refused for a config without `aws`, with the line to write', () => {
+  test('`init --retained` refuses a config without `aws`, and prints the line to add', () => {
     expect(() => setAwsRetainedInYaml('network: acme\n', RETAINED)).toThrow(
       expect.objectContaining({ name: 'NotWritable' }),
     );

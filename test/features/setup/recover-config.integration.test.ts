@@ -60,7 +60,7 @@ const loadRecovered = async () => (await loadTestContext({ cwd: at('new') })).co
 const listStored = async () =>
   (await readdir(at('disk/backups/acme/configs'))).filter((each) => each.endsWith('.json'));
 
-test('the recovery page’s fingerprint and the vault give the newest config, and no new decryption key', async () => {
+test('the config is recovered from the vault and the key’s fingerprint, without making a new decryption key', async () => {
   await store();
   await store('bank', 'timeZone: Europe/Zurich');
   const fingerprint = /--public-key (\w+)/.exec(await readFile(at('old/ledgerhold-recovery.txt'), 'utf8'))?.[1] ?? '';
@@ -84,7 +84,7 @@ test('each config is stored once in a shared vault, and --node chooses which to 
   expect((await recover({ node: 'bank' })).nodes).toEqual(['bank']);
 });
 
-test('a config that another key has signed is not used', async () => {
+test('config recovery ignores a config that another key has signed', async () => {
   await store();
   await generateSigningKeyFile(at('old/other.pem'));
   await store('bank', 'timeZone: Europe/Zurich', 'other.pem');
@@ -93,7 +93,7 @@ test('a config that another key has signed is not used', async () => {
   expect(events.at(-1)?.message).toMatch(/a stored config is not used: .*untrusted/);
 });
 
-test('a changed config is not used', async () => {
+test('config recovery ignores a config that was tampered with', async () => {
   await store();
   await store('bank', 'timeZone: Europe/Zurich');
   const file = at('disk/backups/acme/configs', (await listStored()).at(-1) ?? '');
@@ -104,7 +104,7 @@ test('a changed config is not used', async () => {
   expect((await loadRecovered()).timeZone).toBe('UTC');
 });
 
-test('without the right public key nothing is written', async () => {
+test('config recovery writes nothing without the right public key', async () => {
   await store();
   await expect(recover({ publicKey: undefined })).rejects.toThrow('only if your own public key');
   await expect(recover({ publicKey: ['0'.repeat(64)] })).rejects.toMatchObject({ name: 'ConfigUnverified' });

@@ -55,7 +55,7 @@ test('a new config overwrites no file, and warns of secrets that git would not i
   await expect(create()).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('the outputs of a stack complete a config', async () => {
+test('the outputs of a deployed stack fill in the config', async () => {
   const imported = await importOutputs();
   expect(imported.isChanged).toBe(true);
   expect(await readConfig()).toMatchObject({ vault: { s3: { bucket: 'acme-vault' } }, signing: { kms: KEY } });

@@ -58,7 +58,7 @@ afterAll(async () => {
 
 const locate = (text = address) => parseVaultLocation(text, '/');
 
-test('viewed as of a key theft, the vault has only earlier backups, and they verify', async () => {
+test('a vault viewed as of the time of a key theft shows only earlier backups, and they verify', async () => {
   const vault = await openVault(locate(), { path: String });
   expect([await listManifestSeqs(whole, 'toy-1'), await listManifestSeqs(vault, 'toy-1')]).toEqual([
     [1, 2, 3],

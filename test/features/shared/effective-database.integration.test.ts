@@ -10,7 +10,7 @@ describe('the database that a deployment really uses', () => {
   });
 
   test.each(['false', 'no-such-program-here', 'true', 'echo two words', "printf 'a\\nb'"])(
-    'is never guessed when %s gives no usable answer',
+    'the database name is never guessed when %s gives no usable answer',
     async (command) => {
       await expect(queryDatabaseName(command, env)).rejects.toMatchObject({
         name: 'DeploymentSilent',
@@ -19,7 +19,7 @@ describe('the database that a deployment really uses', () => {
     },
   );
 
-  test('overrides the database in the address', async () => {
+  test('the database name from the command overrides the one in the address', async () => {
     const yaml = `
 network: acme
 vault: { folder: ./vault }

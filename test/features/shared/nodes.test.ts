@@ -44,14 +44,14 @@ const prepare = (env: Record<string, string>, text = synchronizer) => {
 };
 
 describe('prepareNodeDatabasesAndOrder', () => {
-  test('resolves addresses, makes paths absolute, and sorts the components', async () => {
+  test('preparing a node resolves addresses, makes paths absolute, and sorts the components', async () => {
     const { plan, databases } = await prepare(urls);
     expect(plan.waves).toEqual([['participant', 'mediator'], ['sequencer']]);
     expect(databases.get('sequencer')).toEqual({ url: urls.SEQUENCER_DB_URL, sslRootCert: '/etc/./db-ca.pem' });
   });
 
   test.each(['postgres://s@db.internal/sequencer', 'postgres://s:old/one@db.internal/sequencer'])(
-    'adds a password of any characters to %s',
+    'a password with any characters can be added to %s',
     async (url) => {
       const password = 'p$&$1@:/?#%41 ü';
       const text = synchronizer.replace('url: { env: SEQUENCER_DB_URL }', '$&, password: { env: PASSWORD }');
@@ -64,13 +64,13 @@ describe('prepareNodeDatabasesAndOrder', () => {
     },
   );
 
-  test('names the variable that is missing', async () => {
+  test('a missing environment variable is reported by name', async () => {
     const { MEDIATOR_DB_URL: _, ...rest } = urls;
     await expect(prepare(rest)).rejects.toThrow(SecretMissing);
     await expect(prepare(rest)).rejects.toThrow('MEDIATOR_DB_URL');
   });
 
-  test('detects one database under two names, users or spellings, and shows no password', async () => {
+  test('one database under two names, users or spellings is detected, and no password is shown', async () => {
     const env = { ...urls, SEQUENCER_DB_URL: 'postgres://other:secret-pw@db.internal:5432/mediator?sslmode=require' };
     const failure = await prepare(env).catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(ConfigInvalid);
@@ -80,7 +80,7 @@ describe('prepareNodeDatabasesAndOrder', () => {
     expect(message).not.toContain('secret-pw');
   });
 
-  test('distinguishes databases of the same name that are reached through different commands', async () => {
+  test('databases of the same name that are reached through different commands count as different', async () => {
     const text = synchronizer
       .replace('url: { env: MEDIATOR_DB_URL }', 'url: postgres://u@localhost/node, via: docker exec -i one')
       .replace('url: { env: SEQUENCER_DB_URL }', 'url: postgres://u@localhost/node, via: docker exec -i two');
@@ -97,7 +97,7 @@ signing: { keyFile: k }
 nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0.0.1:1 }, validators: [{ name: a, rpc: http://10.0.0.2:1 }] }]
 `,
     ],
-  ])('refuses %s by name, since no command supports it', async (_what, text) => {
+  ])('%s is refused by name, since no command supports it', async (_what, text) => {
     await expect(prepare(urls, text)).rejects.toThrow(NotSupportedYet);
   });
 
@@ -124,7 +124,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     expect(() => assertLocalCaptureSupported(prepared, true)).toThrow(NotSupportedYet);
   });
 
-  test('passes only names to the workflow', async () => {
+  test('the workflow gets only names from a node’s config', async () => {
     const context = loaded(synchronizer, urls);
     const run = buildBackupRunInput(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
     expect(JSON.stringify(run)).not.toContain('pw');
@@ -139,9 +139,9 @@ describe('the name of a run', () => {
     ['2026-11-21T09:00Z', '2026-11-21T09:00:00Z'],
     ['2026-11-21T09:00', '2026-11-21T08:00:00Z'],
     ['before-upgrade', 'before-upgrade'],
-  ])('%s is %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
+  ])('the run name for %s is %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
 
-  test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('"%s" is refused', (text) => {
+  test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('the run name "%s" is refused', (text) => {
     expect(() => parseSlot(text, 'UTC')).toThrow('slot');
   });
 });
@@ -154,12 +154,12 @@ describe('choosing nodes', () => {
     ),
   ).config;
 
-  test('selects the enabled nodes, or the named one', () => {
+  test('a command selects the enabled nodes, or the named one', () => {
     expect(selectNamedOrEnabledNodes(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
     expect(selectNamedOrEnabledNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
   });
 
-  test('asks for a name if there are several, and suggests one for a typo', () => {
+  test('a command asks for a node’s name if there are several, and suggests one for a typo', () => {
     expect(() => requireNamedOrOnlyNode(two, undefined)).toThrow(UnknownNode);
     expect(() => requireNamedOrOnlyNode(two, 'synchronizr-2')).toThrow('synchronizr-2');
   });

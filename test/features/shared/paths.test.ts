@@ -9,7 +9,7 @@ test.each([
   ['vault', '/etc/ledgerhold/vault'],
   ['../vault', '/etc/vault'],
   ['/srv/~/vault', '/srv/~/vault'],
-])('%s is %s', (written, meant) => {
+])('the path %s resolves to %s', (written, meant) => {
   expect(resolveUserPath('/etc/ledgerhold', written)).toBe(meant);
 });
 

@@ -54,7 +54,7 @@ test('configs do not share state, and nothing is written next to them', async ()
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('state stored next to the config is found, and does not return once cleared', async () => {
+test('state stored next to the config is found, and does not come back once cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');

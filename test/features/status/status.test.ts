@@ -59,7 +59,7 @@ test.each([
   );
 });
 
-test('a chain has its files and the age of its recovery point', async () => {
+test('a chain’s status shows its files and the age of its recovery point', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
   await (await createHistoryRunner(place, 5)).run('one');
   const result = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
@@ -84,7 +84,7 @@ test('status reads each node, chain and member from the vault only once', async 
   expect(requested.filter((key) => once.includes(key)).sort()).toEqual(once.sort());
 });
 
-test('a node that is backed up every second has a loss limit of one minute', async () => {
+test('a node that is backed up every second gets a data loss limit of one minute', async () => {
   const { assessment } = await readNetworkStatus(await folder.load([SET_NODE.replace('4 hours', '1 second')]));
   expect(assessment.recovery).toMatchObject([{ maxLossSeconds: 60 }]);
 });

@@ -42,7 +42,7 @@ test('a record whose compression differs from its file in a folder fails verific
 test.each([
   ['other bytes', Buffer.from('hidden')],
   ['another frame', zstdCompressSync('hidden')],
-])('a file in a bucket is wrong if %s follow its compressed blocks', async (_, tail) => {
+])('a chain file in a bucket fails verification if %s follow its compressed blocks', async (_, tail) => {
   const fixture = await createHistoryFixture(4);
   await fixture.run('one');
   const record = parseStoredJson<ChainRecord>(fixture.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));

@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('a vault is verified with only its public key, compared with a copy, and remembered', async () => {
+test('a vault is verified with only its public key, compared with a copy, and the state is saved', async () => {
   const result = await verifyBackups(ctx, { sets: 'all', mode: 'bytes', remember: 'seen.json', compare: ['vault'] });
 
   expect(result).toMatchObject({
@@ -36,7 +36,7 @@ test('a vault is verified with only its public key, compared with a copy, and re
   assertMatchesSchema(VerifyJson, toVerifyJson(result));
 });
 
-test('a damaged vault is a result, not an error, and is not remembered', async () => {
+test('verifying a damaged vault returns a result, not an error, and saves no state', async () => {
   await writeFile(join(cwd, 'vault', chainFile), 'damaged');
 
   const result = await verifyBackups(ctx, { sets: 'newest', mode: 'structure', remember: 'seen.json' });

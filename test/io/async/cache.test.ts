@@ -18,12 +18,12 @@ function createFixture(options: CacheOptions<number> = { maxAgeMs: 1000, graceMs
   return { fixture, read };
 }
 
-test('readers share one load until the version changes', async () => {
+test('cache readers share one load until the version changes', async () => {
   const { read } = createFixture();
   expect([...(await Promise.all([read(), read()])), await read(), await read('b')]).toEqual([1, 1, 1, 2]);
 });
 
-test('a stale result is served while it is refreshed, and an expired one is not', async () => {
+test('the cache serves a stale result while refreshing it, but not an expired one', async () => {
   const { fixture, read } = createFixture();
   await read();
   fixture.now = 1500;
@@ -32,7 +32,7 @@ test('a stale result is served while it is refreshed, and an expired one is not'
   expect(await read()).toBe(3);
 });
 
-test('a failure in the background does not leave the old result in place', async () => {
+test('a failed background refresh drops the cached result', async () => {
   const { fixture, read } = createFixture();
   await read();
   Object.assign(fixture, { now: 1500, isFailing: true });
@@ -47,14 +47,14 @@ test('a cached result is not kept when the clock steps back', async () => {
   expect(await read()).toBe(2);
 });
 
-test('a result can decide how long it is reused', async () => {
+test('a result can decide how long it stays cached', async () => {
   const { fixture, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
   const answers: number[] = [];
   for (fixture.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());
   expect(answers).toEqual([1, 1, 2, 2, 3]);
 });
 
-test.each([0, 500])('a rejection is reused for %i ms', async (failureMs) => {
+test.each([0, 500])('a failed load is cached for %i ms', async (failureMs) => {
   const { fixture, read } = createFixture({ maxAgeMs: 1000, failureMs });
   fixture.isFailing = true;
   await expect(read()).rejects.toThrow('unreachable');

@@ -9,11 +9,11 @@ const FRAME = Buffer.from('04224d18604082' + '08000000' + '3561626303001021' + '
 const withLz4 = spawnSync('lz4', ['--version']).status === 0 ? test : test.skip;
 
 describe('an LZ4 frame', () => {
-  test('has literals, matches that repeat themselves, and stored blocks', () => {
+  test('LZ4 decoding handles literals, overlapping matches, and stored blocks', () => {
     expect(decompressLz4(FRAME).toString()).toBe('abcabcabcabc!xy');
   });
 
-  test('is damaged if it is cut anywhere, or refers to bytes before its beginning', () => {
+  test('an LZ4 frame counts as damaged if it is truncated, or refers to bytes before its start', () => {
     const far = Buffer.from(FRAME).fill(9, 15, 16);
     for (const frame of [far, ...Array.from(FRAME, (_, length) => FRAME.subarray(0, length))]) {
       expect(() => decompressLz4(frame)).toThrow(expect.objectContaining({ name: 'CompressionDamaged' }));

@@ -25,7 +25,7 @@ const unpack = (from: AsyncIterable<Uint8Array>, env: NodeJS.ProcessEnv = proces
   unpackTar(from, join(cwd, 'to'), env, new AbortController().signal);
 
 describe('unpacking a tar archive', () => {
-  test('is unpacked', async () => {
+  test('a tar archive is unpacked', async () => {
     await unpack(pieces(archive));
     expect(await readFile(join(cwd, 'to/file'))).toEqual(await readFile(join(cwd, 'file')));
   });

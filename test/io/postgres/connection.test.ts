@@ -13,7 +13,7 @@ import { URL_PARAMETERS as CONFIG_PARAMETERS, PostgresUrl } from '../../../src/p
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 
 describe('a database’s address', () => {
-  test('is parsed, and each part is decoded', () => {
+  test('a database address is parsed, and each part is decoded', () => {
     expect(parseConnection({ url })).toEqual({
       host: 'db.internal',
       port: 6543,
@@ -74,7 +74,7 @@ describe('a database’s address', () => {
     'docker exec -i compass-db',
     'kubectl --context=prod exec -i POD --',
     'env DOCKER_HOST=tcp://h docker exec -i db',
-  ])('behind the command %s is accepted', (via) => {
+  ])('a database address behind the command %s is accepted', (via) => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 
@@ -97,12 +97,12 @@ describe('a database’s address', () => {
     ['a password of two lines', 'postgres://me:secret-word%0aand@host/shop'],
     ['an unknown sslmode', 'postgres://me:secret-word@host/shop?sslmode=maybe'],
     ['nothing to verify by', 'postgres://me:secret-word@host/shop?sslmode=verify-full'],
-  ])('with %s is refused, without being quoted', (_, wrong) => {
+  ])('a database address with %s is refused, and not quoted in the error', (_, wrong) => {
     expect(() => parseConnection({ url: wrong })).toThrow(BadPostgresSource);
     expect(() => parseConnection({ url: wrong })).not.toThrow(/secret-word/);
   });
 
-  test('is described without user and password', () => {
+  test('a database address is described without user and password', () => {
     expect(formatSourceWithoutCredentials({ url })).toBe('postgres://db.internal:6543/my%20shop');
     expect(formatSourceWithoutCredentials({ url, via: 'docker exec -i db' })).toBe(
       'postgres://db.internal:6543/my%20shop by docker exec -i db',
@@ -110,7 +110,7 @@ describe('a database’s address', () => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me:x@[::1]/shop' })).toBe('postgres://[::1]:5432/shop');
   });
 
-  test('is written for programs without the password, each value quoted', () => {
+  test('the connection string for other programs has no password, and quotes each value', () => {
     const connection = parseConnection({ url: "postgres://o'brien:hidden@host/a%5Cb" });
     expect(buildPasswordlessConnectionString(connection)).toBe(
       "host='host' port='5432' user='o\\'brien' dbname='a\\\\b' sslmode='prefer' application_name='ledgerhold' connect_timeout='10' " +
@@ -128,7 +128,7 @@ describe('a database’s address', () => {
 
 describe('an unencoded password in the address', () => {
   test.each(['pa#ss', 'pa/ss', 'pa?ss', 'pa@ss', '100%', '%!a', '12/34', '#/?@%', '/x:y', 'p#a:1/s@s'])(
-    'is understood: %s',
+    'an unencoded password in a database address is understood: %s',
     (password) => {
       const found = { host: '127.0.0.1', port: 5432, user: 'node', password, database: 'app', sslMode: 'require' };
       const given = `postgres://node:${password}@127.0.0.1:5432/app?sslmode=require`;
@@ -158,11 +158,11 @@ describe('parsing a `via` command', () => {
     ['docker exec -i db', ['docker', 'exec', '-i', 'db']],
     ['  kubectl  exec "-n" my\\ space \'a "b"\' -- ', ['kubectl', 'exec', '-n', 'my space', 'a "b"', '--']],
     ['a""b \'\' "c\\"$d"', ['ab', '', 'c"$d']],
-  ])('%s is split as a shell splits it', (command, words) => {
+  ])('the `via` command %s is split as a shell would split it', (command, words) => {
     expect(splitShellWords(command)).toEqual(words);
   });
 
-  test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])('%j is refused', (command) => {
+  test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])('the `via` command %j is refused', (command) => {
     expect(() => splitShellWords(command)).toThrow(BadPostgresSource);
   });
 });

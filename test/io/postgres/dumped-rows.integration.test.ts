@@ -65,28 +65,28 @@ describe('the rows of tables in a dump', () => {
     return join(folder, name);
   };
 
-  test.each([1, 13, 100_000])('are read from plain SQL in chunks of %i bytes', async (size) => {
+  test.each([1, 13, 100_000])('a dump’s rows are read from plain SQL in chunks of %i bytes', async (size) => {
     expect(await rowsOf(inPieces(Buffer.from(PLAIN), size))).toEqual(EXPECTED);
   });
 
-  test('are read from a file, compressed or not', async () => {
+  test('a dump’s rows are read from a file, compressed or not', async () => {
     expect(await rowsOf(await file('a.sql', PLAIN))).toEqual(EXPECTED);
     expect(await rowsOf(await file('a.sql.gz', gzipSync(PLAIN)))).toEqual(EXPECTED);
   });
 
-  test('may be any number', async () => {
+  test('any number of rows can be read from a dump', async () => {
     const rows = Array.from({ length: MANY }, (_, id) => `${id}\tbox\n`).join('');
     const found = await rowsOf(inPieces(Buffer.from(PLAIN.replace('1\t', `${rows}1\t`)), 1000));
     expect(found).toHaveLength(MANY + EXPECTED.length);
     expect(found[MANY - 1]).toEqual({ database: '', table: 'box', row: { id: String(MANY - 1), name: 'box' } });
   });
 
-  testRecorded('are also read from an archive', async () => {
+  testRecorded('a dump’s rows are also read from an archive', async () => {
     const found = await rowsOf(inPieces(await recorded(), 1000), ['common_node_id']);
     expect(found.map(({ row }) => row['identifier'])).toEqual(['participant1']);
   });
 
-  testRecorded('are refused if the archive’s source fails', async () => {
+  testRecorded('reading rows fails if the archive’s input stream fails', async () => {
     const archive = await recorded();
     const source = async function* () {
       yield archive.subarray(0, archive.length / 2);
@@ -97,7 +97,7 @@ describe('the rows of tables in a dump', () => {
     });
   });
 
-  test('carry their database’s name in a dump of a whole server', async () => {
+  test('rows from a dump of a whole server carry their database’s name', async () => {
     const server = `--\n\\connect a\n${PLAIN}\\connect b\n${PLAIN}`;
     const found = await rowsOf(await file('all.sql', server));
     expect(found.map(({ database, row }) => [database, row['id']])).toEqual([
@@ -129,11 +129,11 @@ describe('the rows of tables in a dump', () => {
     ['with the line ends of a terminal', PLAIN.replaceAll('\n', '\r\n'), 'UnsupportedDump'],
     ['that is none', 'hello', 'NotADump'],
     ['with a damaged archive', `PGDMP\x01\x0e\0\x04\x08\x01${'\0'.repeat(10)}`, 'DumpDamaged'],
-  ])('are refused from a dump %s', async (what, bytes, name) => {
+  ])('reading rows fails for a dump %s', async (what, bytes, name) => {
     expect(await captureRejection(rowsOf(await file(what, bytes)))).toMatchObject({ name });
   });
 
-  test('are refused from a folder without a dump', async () => {
+  test('reading rows fails for a folder without a dump', async () => {
     expect(await captureRejection(rowsOf(folder))).toMatchObject({ name: 'NotADump' });
     expect(await captureRejection(rowsOf(join(folder, 'nothing')))).toMatchObject({ name: 'FileUnreadable' });
   });

@@ -164,7 +164,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
     },
   );
 
-  test('keeps the access method of a partitioned table', async () => {
+  test('a restore keeps the access method of a partitioned table', async () => {
     const { own, admin } = servers.get(NEWEST) as FeatureServer & { own: ThrowawayPostgres };
     await admin.query('CREATE DATABASE method');
     await answers(own.url('method'), 'CREATE TABLE parts (id int) PARTITION BY LIST (id) USING heap');

@@ -9,7 +9,7 @@ import { describeWithPostgres } from '../../support/postgres.ts';
 import { queryValue } from '../../support/sets/volume-databases.ts';
 
 describeWithPostgres('a dump of the schema public alone', () => {
-  test('is restored, although every new database already has this schema', async () => {
+  test('a dump of only the `public` schema is restored, although every new database already has it', async () => {
     const server = await startThrowawayPostgres();
     try {
       await queryValue(server.url('postgres'), 'CREATE TABLE box AS SELECT 7 AS value');

@@ -54,7 +54,7 @@ describeWithPostgres('a database restored from its dump', () => {
     ['pg_dump-custom', ['-Fc', '-Z0']],
     ['pg_dump-custom', ['-Fc', '-Z9']],
     ['pg_dump-plain', ['-Fp']],
-  ])('has the rows, and belongs to whom it belonged (%s %s)', async (content, args) => {
+  ])('a restored database has its rows and its original owner (%s %s)', async (content, args) => {
     const name = `copy${args.join('')}`;
     await databases.create(name, 'origin');
     let read = 0;
@@ -78,7 +78,7 @@ describeWithPostgres('a database restored from its dump', () => {
   test.each([
     ['pg_dump-custom', ['-Fc', '-Z0']],
     ['pg_dump-plain', ['-Fp', '--no-owner']],
-  ])('is owned by the given role (%s)', async (content, args) => {
+  ])('a restored database is owned by the given role (%s)', async (content, args) => {
     const name = `given-${content}`;
     const client = await connectPostgres(server.url('origin'));
     await client.query(`CREATE DATABASE "${name}" OWNER stranger`);
@@ -101,7 +101,7 @@ describeWithPostgres('a database restored from its dump', () => {
     });
   });
 
-  test('passes on its source’s error, at any byte', async () => {
+  test('a restore passes on the error of its input stream, at any byte', async () => {
     await databases.create('thrown', 'origin');
     const failing = async function* () {
       yield* pieces(dump);
@@ -126,7 +126,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restored).rejects.toThrow('enough');
   });
 
-  test('also restores through a command, with no password on the command line', async () => {
+  test('a restore also works through a command, with no password on the command line', async () => {
     const script = join(folder, 'behind.sh');
     await writeFile(script, `#!/bin/sh\nprintf '%s\\n' "$*" >> ${folder}/seen\nPATH=${server.tools}:$PATH exec "$@"\n`);
     await chmod(script, 0o755);
@@ -150,7 +150,7 @@ describeWithPostgres('a database restored from its dump', () => {
     expect(stdout).not.toContain(server.password);
   });
 
-  test('lets its owner connect, whatever blocked access to the old database', async () => {
+  test('a restored database lets its owner connect, whatever blocked access to the old one', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     for (const name of ['fenced', 'fresh']) await databases.create(name, 'origin');
     for (const command of [
@@ -172,7 +172,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await admin.end();
   });
 
-  test('can be dropped though it is a template', async () => {
+  test('a restored database can be dropped even if it is a template', async () => {
     await databases.create('template', 'origin');
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query('ALTER DATABASE template IS_TEMPLATE true');
@@ -218,7 +218,7 @@ describeWithPostgres('a database restored from its dump', () => {
       return all.flatMap(({ name, comment }) => (names.includes(name) ? [[name, comment]] : []));
     };
 
-    test('are renamed all at once or not at all', async () => {
+    test('databases are renamed all at once or not at all', async () => {
       for (const name of ['one', 'two', 'taken']) await databases.create(name, 'origin');
       const other = await openDatabaseServer(source(), options);
       const doomed = other.rename([
@@ -243,7 +243,7 @@ describeWithPostgres('a database restored from its dump', () => {
       expect(await commentsOf('two')).toEqual([['two', null]]);
     });
 
-    test('lists a database’s sessions, and which of them only read', async () => {
+    test('a database’s sessions are listed, with which of them only read', async () => {
       expect(await databases.listClients('origin')).toEqual([]);
       const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       for (const role of ['monitor', 'owner_of_none']) {
@@ -271,7 +271,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.end();
     });
 
-    test('lists a database’s sessions for an unprivileged user too', async () => {
+    test('a database’s sessions are listed for an unprivileged user too', async () => {
       const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       await admin.query(`CREATE ROLE nobody LOGIN PASSWORD '${server.password}'`);
       const unprivileged = await openDatabaseServer({ url: server.url('gone', 'nobody') }, options);
@@ -281,7 +281,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.end();
     });
 
-    test('only one process can hold the lock', async () => {
+    test('only one process can hold a database’s restore lock', async () => {
       const other = await openDatabaseServer(source(), options);
       expect([await databases.tryLock('a'), await other.tryLock('a'), await other.tryLock('b')]).toEqual([
         true,

@@ -94,7 +94,7 @@ describeWithPostgres('a database with every kind of object', () => {
     ]);
   };
 
-  test('a superuser restores it exactly, and the node keeps working', async () => {
+  test('a superuser restores a database with every kind of object exactly, and the node keeps working', async () => {
     expect(await restoreAs('postgres', 'whole')).toEqual([]);
     expect(await schemaOf('whole')).toEqual(await schemaOf('origin'));
     expect(await readDatabaseProperties(there, 'whole')).toEqual(await readDatabaseProperties(there, 'origin'));
@@ -102,7 +102,7 @@ describeWithPostgres('a database with every kind of object', () => {
     await runNodeWorkload(there, 'whole');
   });
 
-  test('its ordinary owner restores all but the listed omissions, and the node keeps working', async () => {
+  test('an ordinary owner restores everything but the listed omissions, and the node keeps working', async () => {
     const leftOut = await restoreAs(ROLES.node, 'modest');
     expect(titles(leftOut)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     expect(isMissingRequiredObject(leftOut)).toBe(false);
@@ -119,17 +119,20 @@ describeWithPostgres('a database with every kind of object', () => {
     ['-Fd -j2', true],
     ['-Fp -Z1 --create --clean --if-exists', true],
     ['-Fp --verbose --inserts', false],
-  ])('is restored exactly from an import of `pg_dump %s`', async (how, hasDatabase) => {
-    const name = `imported_${how.replaceAll(/\W/g, '').toLowerCase()}`;
-    const converted = await dumpAndConvert(server.tools, server.url('origin'), how);
-    expect(await restoreAs('postgres', name, converted)).toEqual([]);
-    expect(await schemaOf(name)).toEqual(await schemaOf('origin'));
-    expect(await readAllRows(there, name)).toEqual(await readAllRows(there, 'origin'));
-    if (hasDatabase)
-      expect(await readDatabaseProperties(there, name)).toEqual(await readDatabaseProperties(there, 'origin'));
-  });
+  ])(
+    'a database with every kind of object is restored exactly from an import of `pg_dump %s`',
+    async (how, hasDatabase) => {
+      const name = `imported_${how.replaceAll(/\W/g, '').toLowerCase()}`;
+      const converted = await dumpAndConvert(server.tools, server.url('origin'), how);
+      expect(await restoreAs('postgres', name, converted)).toEqual([]);
+      expect(await schemaOf(name)).toEqual(await schemaOf('origin'));
+      expect(await readAllRows(there, name)).toEqual(await readAllRows(there, 'origin'));
+      if (hasDatabase)
+        expect(await readDatabaseProperties(there, name)).toEqual(await readDatabaseProperties(there, 'origin'));
+    },
+  );
 
-  test('its ordinary owner restores it from imported plain SQL, with the same omissions', async () => {
+  test('an ordinary owner restores a database from imported plain SQL, with the same omissions', async () => {
     const converted = await dumpAndConvert(server.tools, server.url('origin'), '-Fp');
     const expected = LEFT_OUT_BY_NODE.filter((what) => !what.startsWith("the database's"));
     expect(titles(await restoreAs(ROLES.node, 'from_sql', converted))).toEqual(expected.toSorted());
@@ -188,14 +191,14 @@ describeWithPostgres('a database with every kind of object', () => {
     expect((await schemaOf('regained')).toSorted()).toEqual(before.toSorted());
   });
 
-  test('is also restored through a command that runs psql', async () => {
+  test('a database with every kind of object is also restored through a command that runs psql', async () => {
     const left = await restoreAs(ROLES.node, 'behind', dump, `env "PATH=${server.tools}:/usr/bin:/bin"`);
     expect(titles(left)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     await isOwners('behind');
     expect(await readAllRows(there, 'behind')).toEqual(await readAllRows(there, 'origin'));
   });
 
-  test('the manual steps in spec/formats/vault-v1.md restore its settings and grants', async () => {
+  test('the manual steps in spec/formats/vault-v1.md restore a database’s settings and grants', async () => {
     for (const statement of [
       'CREATE DATABASE plain OWNER node CONNECTION LIMIT 9',
       'ALTER DATABASE plain SET search_path TO ledger, public',
@@ -210,7 +213,7 @@ describeWithPostgres('a database with every kind of object', () => {
     expect(await readDatabaseProperties(there, 'plain')).toEqual(about);
   });
 
-  test('the receipt records how it was created, but no setting’s value', async () => {
+  test('a dump’s receipt records how the database was created, but no setting’s value', async () => {
     await admin.query(`ALTER DATABASE origin SET app.secret TO 'hunter2'`);
     await admin.query(`CREATE ROLE app LOGIN IN ROLE node`);
     await admin.query(`ALTER ROLE app SET search_path TO ledger, "odd, name"`);

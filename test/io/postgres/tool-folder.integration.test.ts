@@ -96,7 +96,7 @@ describe('folders of PostgreSQL’s programs', () => {
       .filter(({ folder }) => folder.startsWith(root))
       .map(({ folder, version }) => `${folder.slice(root.length + 1)} ${version}`);
 
-  test('include the given folder, the PATH and downloads, but no broken programs', async () => {
+  test('the search for PostgreSQL’s programs covers the given folder, the PATH and downloads, and skips broken ones', async () => {
     const found = [
       'path 16.1',
       'cache/postgres/server-18.7.0-beta.19/bin 18.7',
@@ -106,7 +106,7 @@ describe('folders of PostgreSQL’s programs', () => {
     expect(await ours(join(root, 'given'))).toEqual(['given 14.9', ...found]);
   });
 
-  test('a given folder is never skipped for another', async () => {
+  test('a configured folder of PostgreSQL’s programs is never skipped for another', async () => {
     expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({
       major: 14,
       given: true,

@@ -5,7 +5,7 @@ import { runDetachedCommandOrThrow } from '../../../src/io/process/command.ts';
 const place = { cwd: tmpdir(), env: { PATH: process.env['PATH'], GIVEN: 'yes' } };
 
 describe('a command of the config', () => {
-  test('runs in its folder, with the given environment and no more', async () => {
+  test('a configured command runs in its folder, with the given environment and no more', async () => {
     await runDetachedCommandOrThrow(`sh -c 'test "$GIVEN$HOME" = yes && test "$PWD" -ef ${tmpdir()}'`, 10, place);
   });
 
@@ -13,20 +13,20 @@ describe('a command of the config', () => {
     ['sh -c "echo first; echo the reason >&2; exit 3"', /exited with 3: the reason/],
     ['sh -c "kill -9 $$"', /exited with SIGKILL/],
     ['no-such-program', /ENOENT/],
-  ])('%s fails with its last output', async (command, why) => {
+  ])('the command %s fails, and its last output is reported', async (command, why) => {
     await expect(runDetachedCommandOrThrow(command, 10, place)).rejects.toMatchObject({
       name: 'CommandFailed',
       message: expect.stringMatching(why),
     });
   });
 
-  test('is killed at its time limit', async () => {
+  test('a configured command is killed at its time limit', async () => {
     await expect(runDetachedCommandOrThrow('sleep 60', 0.1, place)).rejects.toMatchObject({
       message: expect.stringMatching(/has not ended after 0.1 s/),
     });
   });
 
-  test('may leave a service behind that keeps its output open', async () => {
+  test('a configured command may leave a service behind that keeps its output open', async () => {
     await runDetachedCommandOrThrow('sh -c "sleep 2 & echo started"', 10, place);
   });
 });

@@ -28,7 +28,7 @@ test.each([writeFileAtomically, writeFileAtomicallySync])(
   },
 );
 
-test('the folder is synced unless the change need not be durable', () => {
+test('replacing a file syncs its folder, unless the change need not be durable', () => {
   writeFileAtomicallySync(file, '1', { durable: false });
   expect(fsyncSync).toHaveBeenCalledTimes(0);
   writeFileAtomicallySync(file, '2');

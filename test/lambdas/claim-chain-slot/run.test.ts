@@ -49,12 +49,9 @@ describe('a chain that is started every hour', () => {
     [2, ['00:00', '12:00']],
     [3, ['00:00', '08:00', '16:00']],
     [4, ['00:00', '06:00', '12:00', '18:00']],
-  ] as const)(
-    'is run %i times a day where the configuration says so, and at no other hour',
-    async (timesADay, slots) => {
-      expect(await chainFixture({ enabled: true, timesADay }).day('2026-11-24')).toEqual(slots);
-    },
-  );
+  ] as const)('a chain set to %i backups a day is run at those hours, and at no other', async (timesADay, slots) => {
+    expect(await chainFixture({ enabled: true, timesADay }).day('2026-11-24')).toEqual(slots);
+  });
 
   test('a chain is backed up only from the first scheduled time after it is enabled', async () => {
     const { vault, start, set, day } = chainFixture(OFF);
@@ -72,7 +69,7 @@ describe('a chain that is started every hour', () => {
     expect(await day('2026-11-26')).toEqual([]);
   });
 
-  test('continues hourly after a run that hit the file limit, unless one is running', async () => {
+  test('a chain’s backup continues hourly after a run that hit the file limit, unless one is running', async () => {
     const it = await createHistoryFixture(FILES_PER_RUN + 3, { blocksPerFile: 1 });
     await it.run('2026-11-24T06:00:00Z');
     const start = (slot: string) => startIn(it.vault, { ...ON, timeZone: 'UTC' }, slot, 'schedule');
@@ -89,12 +86,12 @@ describe('a chain that is started every hour', () => {
     expect(await start('2026-11-24T10:00:00Z')).toMatchObject({ outcome: 'not-due' });
   });
 
-  test('a manual run ignores the settings', async () => {
+  test('a manual chain backup ignores the schedule settings', async () => {
     const { start } = chainFixture(OFF);
     expect(await start('2026-11-24T07:00:00Z', 'manual')).toMatchObject({ outcome: 'taken' });
   });
 
-  test('runs at the hours of its time zone, and like `serve` on a 25-hour day', async () => {
+  test('a chain is backed up at the hours of its time zone, and like `serve` on a 25-hour day', async () => {
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-11-24')).toEqual(['05:00', '11:00', '17:00', '23:00']);
     // Midnight is at 22:00 UTC of the day before; the clocks go back at 01:00 UTC, and six hours stay six hours.
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-10-25')).toEqual(['04:00', '10:00', '16:00', '23:00']);

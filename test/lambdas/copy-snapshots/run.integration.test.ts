@@ -44,7 +44,7 @@ async function untilDone(most = 20) {
 }
 
 describe('the copies of a backup’s snapshots', () => {
-  test('are shared, copied with the second vault’s key, unshared, and recorded', async () => {
+  test('a snapshot is shared, copied with the second vault’s key, unshared, and recorded', async () => {
     expect(await fixture.look()).toMatchObject({ done: false, going: 2, copied: 0 });
     expect(fixture.shared()).toEqual([SECOND, SECOND]);
     fixture.pass(60);
@@ -69,13 +69,13 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('get the owner’s tags of their originals', async () => {
+  test('snapshot copies get the owner’s tags of their originals', async () => {
     for (const { shape } of fixture.here.state.snapshots.values()) shape.TagList?.push({ Key: 'team', Value: 'db' });
     await untilDone();
     expect(fixture.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
   });
 
-  test('nothing is missing afterwards, and checking again changes nothing', async () => {
+  test('after snapshots are copied nothing is missing, and checking again changes nothing', async () => {
     const lacking = await listUncopiedSnapshots(fixture.vault, fixture.second, 100);
     expect(lacking.map(({ seq, component }) => ({ seq, component }))).toEqual([
       { seq: 1, component: 'app' },
@@ -105,7 +105,7 @@ describe('the copies of a backup’s snapshots', () => {
     ]);
   });
 
-  test('verify in the second vault with a note on their location; a copy of another snapshot fails', async () => {
+  test('copied snapshots verify in the second vault with a note on their location; a copy of another snapshot fails', async () => {
     await copyMissingVaultObjects(fixture.vault, fixture.second);
     await untilDone();
     const { keys, second } = fixture;
@@ -130,7 +130,7 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('the result is the same whichever call is throttled, unanswered or loses its response', async () => {
+  test('copying snapshots gives the same result whichever call is throttled, unanswered or loses its response', async () => {
     await untilDone();
     const calls = fixture.here.log.length + fixture.there.log.length;
     expect(calls).toBeGreaterThan(10);
@@ -153,7 +153,7 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('two concurrent runs make each copy once', async () => {
+  test('two concurrent runs make each snapshot copy once', async () => {
     await Promise.all([fixture.look(), fixture.look()]);
     fixture.pass(120);
     await Promise.all([fixture.look(), fixture.look()]);
@@ -161,7 +161,7 @@ describe('the copies of a backup’s snapshots', () => {
     expect(await fixture.look()).toMatchObject({ done: true });
   });
 
-  test('copies to another Region of the same account are not shared', async () => {
+  test('snapshots copied to another Region of the same account are not shared', async () => {
     fixture = createTwoAccounts({ account: FIRST });
     await fixture.seal('one');
     await untilDone();
@@ -172,7 +172,7 @@ describe('the copies of a backup’s snapshots', () => {
 
 describe('waiting for snapshot copies', () => {
   test.each(['ModifyDBSnapshotAttribute', 'CopyDBSnapshot'])(
-    'waits for a snapshot that RDS is busy with at %s',
+    'the copy waits for a snapshot that RDS is busy with at %s',
     async (busy) => {
       const strike = ({ action }: { action: string }) =>
         action === busy ? { code: 'InvalidDBSnapshotState' } : undefined;
@@ -186,7 +186,7 @@ describe('waiting for snapshot copies', () => {
     },
   );
 
-  test('at most four copies run at once, newest backups first', async () => {
+  test('at most four snapshot copies run at once, newest backups first', async () => {
     for (const slot of ['two', 'three']) await fixture.seal(slot);
     expect(await fixture.look()).toMatchObject({ going: 4, waiting: 2 });
     expect(new Set(fixture.copies().map((copy) => tagsOf(copy)['ledgerhold:set']))).toEqual(
@@ -196,7 +196,7 @@ describe('waiting for snapshot copies', () => {
     expect(await fixture.look()).toMatchObject({ copied: 4, going: 2, waiting: 0 });
   });
 
-  test('leaves the rest to the next run after polling for long enough', async () => {
+  test('unfinished snapshot copies are left to the next run after polling for long enough', async () => {
     await fixture.look();
     expect(await fixture.look(0)).toMatchObject({ done: true, waitSeconds: 0, going: 2 });
   });
@@ -247,7 +247,7 @@ describe('permanent faults of a snapshot copy', () => {
         : holdStatusThen(120, 'creating', holdStatus('available'));
   };
 
-  test('a failed copy is a fault, and is made again once its account deletes it', async () => {
+  test('a failed snapshot copy is reported, and is made again once its account deletes it', async () => {
     await course('failed');
     await fails(/copy second-toy-net-\w+ .*failed/, /delete a failed copy/);
     fixture.there.state.course = () => holdStatus('available');
@@ -256,7 +256,7 @@ describe('permanent faults of a snapshot copy', () => {
     expect((await readCopyRecords(fixture.second, 'one'))['app']).toBeDefined();
   });
 
-  test('an unknown status is a fault', async () => {
+  test('a snapshot copy with an unknown status is reported as failed', async () => {
     await course('on-holiday');
     await fails(/"on-holiday", which this version does not know/);
   });
@@ -266,7 +266,7 @@ describe('permanent faults of a snapshot copy', () => {
     ['with another receipt', { 'ledgerhold:receipt': 'f'.repeat(64) }],
     ['with another predecessor', { 'ledgerhold:after:wallet': 'f'.repeat(64) }],
     ['that does not say when it was asked for', { 'ledgerhold:asked-at': 'once' }],
-  ])('a copy with the same name %s is not adopted', async (_, other) => {
+  ])('an existing snapshot copy with the same name %s is not adopted', async (_, other) => {
     const { order } = await app();
     await fixture.look();
     const copy = fixture.there.state.snapshots.get(order.id);
@@ -279,7 +279,7 @@ describe('permanent faults of a snapshot copy', () => {
   });
 
   test.each(['DBInstanceIdentifier', 'SourceDBSnapshotIdentifier'] as const)(
-    'a copy with the same name from another source is a fault (%s)',
+    'an existing copy with the same name from another source fails the copy (%s)',
     async (field) => {
       const { order } = await app();
       await fixture.look();
@@ -297,14 +297,14 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(new RegExp(`${reference.id} was deleted before it was copied`));
   });
 
-  test('a snapshot that differs from the manifest is a fault', async () => {
+  test('a snapshot that differs from the manifest fails the copy', async () => {
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.TagList = [];
     await fails(/not the one that the backup names/);
     expect(called(fixture.here, /^ModifyDBSnapshot/)).toEqual([]);
   });
 
-  test('a key that the second account may not use is a fault, whose remedy is the key policy', async () => {
+  test('a key that the second account may not use fails the copy, and the remedy names the key policy', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
@@ -312,7 +312,7 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(/KMSKeyNotAccessible/, /policy of the key/);
   });
 
-  test('the default RDS key is a fault, since it cannot be shared', async () => {
+  test('the default RDS key fails the copy, since it cannot be shared', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
@@ -320,7 +320,7 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(/default key/, /default key of RDS can never be shared/);
   });
 
-  test('an unencrypted snapshot is a fault', async () => {
+  test('an unencrypted snapshot fails the copy', async () => {
     fixture = createTwoAccounts();
     await fixture.seal('one', null);
     await expect(untilDone()).rejects.toMatchObject({ message: expect.stringContaining('is not encrypted') });
@@ -337,14 +337,14 @@ describe('permanent faults of a snapshot copy', () => {
     expect(fixture.failures).toHaveLength(2);
   });
 
-  test('an IAM denial is a fault, whose remedy is a deployment', async () => {
+  test('an IAM denial fails the copy, and the remedy is to deploy again', async () => {
     fixture.there.onCall(({ action }) =>
       action === 'CopyDBSnapshot' ? { code: 'AccessDenied', status: 403 } : undefined,
     );
     await fails(/AccessDenied/, /^Deploy both stacks/);
   });
 
-  test('a copy is reported after 45 minutes without progress, and fails after 4 hours', async () => {
+  test('a snapshot copy is reported after 45 minutes without progress, and fails after 4 hours', async () => {
     fixture.there.state.course = () => holdStatus('creating', 40);
     for (const minutes of [0, 44, 2]) {
       await fixture.look();
@@ -360,7 +360,7 @@ describe('permanent faults of a snapshot copy', () => {
     await expect(fixture.look()).rejects.toMatchObject({ message: expect.stringMatching(/286 minutes after.*1 more/) });
   });
 
-  test('a backup that lacks its copies after 16 hours is a fault, even if they are in progress', async () => {
+  test('a backup whose snapshots are not copied after 16 hours is reported, even if copies are in progress', async () => {
     fixture.there.state.course = () => holdStatusThen(3 * 3600, 'creating', holdStatus('available'));
     fixture.pass(16 * 3600);
     expect(await fixture.look(0)).toMatchObject({ done: true, going: 2 });

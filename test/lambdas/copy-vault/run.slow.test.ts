@@ -65,7 +65,7 @@ const under = (prefix: string) =>
   );
 
 describe('one run of the vault copy', () => {
-  test('with enough time, copies everything to the second vault, which verifies offline', async () => {
+  test('with enough time, one run copies everything to the second vault, which verifies offline', async () => {
     const { vault, second, turn, notes } = fixture();
     await backUp(vault, 1, 2);
     const first = await turn();
@@ -81,7 +81,7 @@ describe('one run of the vault copy', () => {
     expect(await turn()).toMatchObject({ done: true, objects: 0, bytes: 0, snapshots: [] });
   });
 
-  test('at its time limit, finishes the current object and leaves the rest to later runs', async () => {
+  test('at its time limit, the vault copy finishes the current object and leaves the rest to later runs', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const all = Object.keys(under('first')).length;
@@ -118,7 +118,7 @@ describe('one run of the vault copy', () => {
     }
   });
 
-  test('does not copy damaged files, and fails with a named error until they are repaired', async () => {
+  test('the vault copy does not copy damaged files, and fails with a named error until they are repaired', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const [key = ''] = [...s3.memory.objects.keys()].filter((each) => each.endsWith('/app.bin'));
@@ -132,7 +132,7 @@ describe('one run of the vault copy', () => {
     expect((await proof(second)).status).toBe('proven');
   });
 
-  test('never mixes two histories', async () => {
+  test('the vault copy never mixes two different backup histories', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     await runToyBackup({ vault: second, keys: generateKeys(), now: () => day(1) }, toSlot(day(1)));

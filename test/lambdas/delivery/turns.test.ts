@@ -10,7 +10,7 @@ const doesNotAnswer = async () => {
 };
 
 describe('a delivery to an unresponsive member', () => {
-  test('reports why a new destination could not be checked, until the check succeeds', async () => {
+  test('delivery reports why a new destination could not be checked, until the check succeeds', async () => {
     const { act, turn, look, vault, storeOf } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -42,7 +42,7 @@ describe('a delivery to an unresponsive member', () => {
     expect(await member()).toMatchObject({ state: 'active', fault: null, retry: null });
   });
 
-  test('retries hourly while a member’s store stays unreachable', async () => {
+  test('delivery retries hourly while a member’s store stays unreachable', async () => {
     const { history, join, turn, look, storeOf, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -56,7 +56,7 @@ describe('a delivery to an unresponsive member', () => {
     }
   });
 
-  test('retries a failed member at once on request', async () => {
+  test('delivery retries a failed member at once on request', async () => {
     const { history, join, turn, act, look, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -69,7 +69,7 @@ describe('a delivery to an unresponsive member', () => {
     expect(await turn('bank-a')).toMatchObject({ outcome: 'whole' });
   });
 
-  test('a suspension keeps its fault if its check gets no answer', async () => {
+  test('a suspended member keeps its recorded fault if its check gets no answer', async () => {
     const { register, act, turn, storeOf, vault } = createDeployedDelivery();
     await register('bank-a');
     await act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } });
@@ -82,7 +82,7 @@ describe('a delivery to an unresponsive member', () => {
     });
   });
 
-  test('clears a member’s failure even if it is already up to date', async () => {
+  test('delivery clears a member’s failure even if it is already up to date', async () => {
     const { history, join, turn, look, act, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -141,7 +141,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect(held('bank-a').length === shared().length).toBe(again);
   });
 
-  test('picks up a requested check and a newly added chain, even without read-back', async () => {
+  test('delivery picks up a requested check and a newly added chain, even without read-back', async () => {
     const { history, second, join, turn, act, storeOf, held, shared, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('b'));
@@ -160,7 +160,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect((await readMember(vault, 'bank-a'))?.value.checkAsked).toBeUndefined();
   });
 
-  test('picks up a destination registered while the previous one was being checked', async () => {
+  test('delivery picks up a destination registered while the previous one was being checked', async () => {
     const { act, turn, storeOf, vault } = createDeployedDelivery();
     const to = (path: string) => ({ what: 'register', destination: { kind: 'folder', path } }) as const;
     await act('bank-a', to('/first'));
@@ -186,7 +186,7 @@ describe('a delivery with a damaged chain', () => {
     return fixture;
   }
 
-  test('delivers the other chains to the end, and then fails', async () => {
+  test('with one chain damaged, the other chains are delivered completely, and then the run fails', async () => {
     const { turn, held, shared, storeOf, later } = await damagedFixture();
     storeOf('bank-a').onPut = () => later(20);
     let turns = 0;
@@ -197,13 +197,13 @@ describe('a delivery with a damaged chain', () => {
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
   });
 
-  test('reads back existing files before it fails', async () => {
+  test('a delivery with a damaged chain re-reads the delivered files before it fails', async () => {
     const { turn, storeOf } = await damagedFixture();
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
     expect(storeOf('bank-a').keysRead).not.toEqual([]);
   });
 
-  test('ends even if a round has no time for anything, since nothing intact remains', async () => {
+  test('a delivery with only a damaged chain left ends, even if a round has no time for anything', async () => {
     const { turn } = await damagedFixture();
     await turn('bank-a').catch(() => {});
     await expect(turn('bank-a', 0)).rejects.toMatchObject({ kind: 'violation' });

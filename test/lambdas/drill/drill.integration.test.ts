@@ -13,7 +13,7 @@ beforeEach(async () => {
 const outcomes = async () => (await fixture.newest())?.steps.map(({ name, outcome }) => `${name}: ${outcome}`);
 
 describe('a restore test on AWS', () => {
-  test('restores the newest backup into the isolated network, checks it, records it, and leaves nothing', async () => {
+  test('a restore test restores the newest backup into an isolated network, checks and records it, and cleans up', async () => {
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ set: 'toy-1/1', outcome: 'passed', network: 'toy-net' });
     expect(await outcomes()).toEqual([
@@ -39,14 +39,14 @@ describe('a restore test on AWS', () => {
     ]);
   });
 
-  test('protects its backup from retention', async () => {
+  test('a restore test on AWS protects its backup from retention', async () => {
     await fixture.drill();
     expect([...(await readActiveHolds(fixture.vault, 'toy-1', fixture.now())).keys()]).toEqual([1]);
     fixture.days(1);
     expect((await readActiveHolds(fixture.vault, 'toy-1', fixture.now())).size).toBe(0);
   });
 
-  test('measures how long the restore took', async () => {
+  test('a restore test on AWS measures how long the restore took', async () => {
     await fixture.drill();
     const record = await fixture.newest();
     // An instance takes 600 s in the fake, and Aurora’s cluster 600 s more for its own instance.
@@ -54,7 +54,7 @@ describe('a restore test on AWS', () => {
     expect(record?.rtoMilliseconds).toBeLessThan(2_000_000);
   });
 
-  test('fails if the restored databases violate the ledger’s invariants', async () => {
+  test('a restore test on AWS fails if the restored databases violate the ledger’s invariants', async () => {
     Object.assign(fixture.heights, { app: 9 });
     await fixture.drill();
     const record = await fixture.newest();
@@ -63,14 +63,14 @@ describe('a restore test on AWS', () => {
     expect(fixture.left()).toEqual([]);
   });
 
-  test('fails if a snapshot is gone', async () => {
+  test('a restore test on AWS fails if a snapshot is gone', async () => {
     fixture.here.state.clusterSnapshots.clear();
     await fixture.drill();
     expect(await outcomes()).toEqual(['prove the set: passed', 'restore the snapshots: failed']);
     expect(fixture.left()).toEqual([]);
   });
 
-  test('is unknown if a restored database cannot be read', async () => {
+  test('a restore test on AWS gives no verdict if a restored database cannot be read', async () => {
     delete fixture.heights['ledger'];
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ outcome: 'unknown' });
@@ -79,26 +79,29 @@ describe('a restore test on AWS', () => {
 });
 
 describe('after a failed restore test', () => {
-  test.each(['drillBegin', 'drillRestore', 'drillCheck'])('a failure of %s leaves nothing behind', async (name) => {
-    const step = fixture.steps[name];
-    if (step === undefined) throw new Error(`there is no step ${name}`);
-    let calls = 0;
-    // The second call of the restore, so that copies exist.
-    const due = name === 'drillRestore' ? 2 : 1;
-    fixture.steps[name] = {
-      ...step,
-      run: async (input, signal) => {
-        calls += 1;
-        if (calls >= due) throw new Error('a bug');
-        return step.run(input, signal);
-      },
-    };
-    await fixture.drill().catch(() => undefined);
-    expect(calls).toBeGreaterThanOrEqual(due);
-    expect(fixture.left()).toEqual([]);
-  });
+  test.each(['drillBegin', 'drillRestore', 'drillCheck'])(
+    'a restore test leaves nothing behind after a failure of %s',
+    async (name) => {
+      const step = fixture.steps[name];
+      if (step === undefined) throw new Error(`there is no step ${name}`);
+      let calls = 0;
+      // The second call of the restore, so that copies exist.
+      const due = name === 'drillRestore' ? 2 : 1;
+      fixture.steps[name] = {
+        ...step,
+        run: async (input, signal) => {
+          calls += 1;
+          if (calls >= due) throw new Error('a bug');
+          return step.run(input, signal);
+        },
+      };
+      await fixture.drill().catch(() => undefined);
+      expect(calls).toBeGreaterThanOrEqual(due);
+      expect(fixture.left()).toEqual([]);
+    },
+  );
 
-  test('the record says why the restore failed', async () => {
+  test('a failed restore test’s record says why it failed', async () => {
     fixture.here.onCall(({ action }) => (action.startsWith('Restore') ? { code: 'InstanceQuotaExceeded' } : undefined));
     await fixture.drill();
     const record = await fixture.newest();
@@ -106,7 +109,7 @@ describe('after a failed restore test', () => {
     expect(record?.steps.at(-1)?.text).toContain('InstanceQuotaExceeded');
   });
 
-  test('whatever a stopped run leaves is removed by the next run of any node', async () => {
+  test('whatever a stopped restore test leaves is removed by the next one, of any node', async () => {
     const { steps } = fixture;
     const working = { ...steps };
     let leaving = 0;

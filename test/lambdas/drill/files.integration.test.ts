@@ -38,7 +38,7 @@ const stepOf = async (fixture: DrillFixture, component: string) =>
   (await fixture.newest())?.steps.find(({ name }) => name === `open ${component}`);
 
 describe('a restore test on AWS that may decrypt', () => {
-  test('decrypts the identities as well as restoring the databases', async () => {
+  test('a restore test on AWS decrypts the identities as well as restoring the databases', async () => {
     const fixture = await createFixtureWith();
     await fixture.drill();
     const record = await fixture.newest();
@@ -47,7 +47,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'passed' });
   });
 
-  test('fails if the identities are cut, changed or missing', async () => {
+  test('a restore test on AWS fails if the identities are cut, changed or missing', async () => {
     const spoil: Readonly<Record<string, (bytes: Buffer) => Buffer | undefined>> = {
       cut: (bytes) => bytes.subarray(0, -5),
       changed: (bytes) => Buffer.concat([bytes.subarray(0, -1), Buffer.from([(bytes.at(-1) ?? 0) ^ 1])]),
@@ -64,7 +64,7 @@ describe('a restore test on AWS that may decrypt', () => {
     }
   });
 
-  test('fails if these are not the identities of the restored database', async () => {
+  test('a restore test on AWS fails if the identities do not belong to the restored database', async () => {
     const identities: Reading = { status: 'known', role: 'identities', identity: 'another', counters: [] };
     const fixture = await createFixtureWith({ identities });
     await fixture.drill();
@@ -85,7 +85,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome, text: expect.stringContaining(text) });
   });
 
-  test('decrypts a backup without snapshots, and does not claim to have restored it', async () => {
+  test('a restore test on AWS decrypts a backup without snapshots, and does not claim to have restored it', async () => {
     const fixture = await createFixtureWith({ dumps: true });
     await fixture.drill();
     const record = await fixture.newest();
@@ -95,7 +95,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(fixture.here.log.filter(({ action }) => action.startsWith('Restore'))).toEqual([]);
   });
 
-  test('reports the fault, and not the files that it could not decrypt because of it', async () => {
+  test('a restore test reports the cause of a failure, not each file that it could not decrypt because of it', async () => {
     const kms = createBackupKmsMock();
     const fixture = createDrillFixture({ decrypt: kms.decrypt });
     await sealWithFiles(fixture, { ...whole, app: healthy.app }, kms.encryption);
@@ -119,7 +119,7 @@ describe('a restore test on AWS that may decrypt', () => {
     });
   });
 
-  test('aborts and reports a file that takes longer than a Lambda may run', async () => {
+  test('a restore test on AWS aborts and reports a file that takes longer than a Lambda may run', async () => {
     const fixture = await createFixtureWith({ minutes: 14 });
     await fixture.drill();
     expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
@@ -129,7 +129,7 @@ describe('a restore test on AWS that may decrypt', () => {
 });
 
 describe('a restore test on AWS that may not decrypt', () => {
-  test('passes, and lists what it has not decrypted', async () => {
+  test('a restore test that may not decrypt passes, and lists what it has not decrypted', async () => {
     const fixture = await createFixtureWith({ opens: false });
     await fixture.drill();
     const record = await fixture.newest();
@@ -139,7 +139,7 @@ describe('a restore test on AWS that may not decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'unknown', text });
   });
 
-  test('still fails if the stored bytes differ from the manifest', async () => {
+  test('a restore test that may not decrypt still fails if the stored bytes differ from the manifest', async () => {
     const fixture = await createFixtureWith({ opens: false });
     const { key, bytes } = await fileOf(fixture, 'identities');
     replace(fixture, key, bytes.subarray(0, -5));
@@ -147,7 +147,7 @@ describe('a restore test on AWS that may not decrypt', () => {
     expect(await fixture.newest()).toMatchObject({ outcome: 'failed' });
   });
 
-  test('has nothing to do for a backup without snapshots', async () => {
+  test('a restore test that may not decrypt has nothing to do for a backup without snapshots', async () => {
     const fixture = await createFixtureWith({ opens: false, dumps: true });
     await fixture.drill();
     expect(await fixture.newest()).toBeUndefined();

@@ -19,7 +19,7 @@ describe('the history of a chain, to the operator', () => {
     return fixture;
   };
 
-  test('matches a member’s listing, even for an unconfigured chain or before the first run', async () => {
+  test('the operator’s chain history matches a member’s, even for an unconfigured chain or before the first run', async () => {
     const fixture = await sealed();
     const all = (await fixture.call(OPERATOR, 'GET', listing)).json;
     expect(all).toEqual((await fixture.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium')).json);
@@ -74,7 +74,7 @@ describe('the history of a chain, to the operator', () => {
     ['of the whole vault', '../acme-2/chain/consortium/slot-1-block-0-0.rlp'],
     ['of its folder', 'chain/consortium/'],
     ['that is no name', '\0'],
-  ])('offers no download %s', async (_what, key) => {
+  ])('the members’ API offers no download %s', async (_what, key) => {
     const fixture = await sealed();
     for (const path of ['sets/validator-1/runs/slot-1/1/participant', 'keys/a.pem', 'chain/consortium/x-block-9-9.rlp'])
       fixture.vault.objects.set(path, Buffer.from('private'));
@@ -83,7 +83,7 @@ describe('the history of a chain, to the operator', () => {
     expect(fixture.failures).toEqual([]);
   });
 
-  test('offers no download for an object that a manifest cites elsewhere', async () => {
+  test('the members’ API offers no download for an object that a manifest cites elsewhere', async () => {
     const fixture = await sealed();
     const key = 'chain/consortium/manifests/00000003.json';
     const second = Buffer.from(fixture.vault.objects.get('chain/consortium/manifests/00000002.json') ?? '');
@@ -114,7 +114,7 @@ describe('the history of a chain, to the operator', () => {
   });
 
   test.each([download(1, ''), download(0, 'a'), download('x', 'a'), `${listing}/download?key=a`, `${listing}?node=a`])(
-    'is not asked for by %s',
+    'the malformed request %s is rejected with HTTP 400',
     async (url) => {
       const { status, json } = await (await sealed()).call(OPERATOR, 'GET', url);
       expect({ status, name: json.error.name }).toEqual({ status: 400, name: 'RequestInvalid' });
@@ -122,7 +122,7 @@ describe('the history of a chain, to the operator', () => {
   );
 
   test.each([listing, download(1, 'chain/consortium/slot-1-block-0-0.rlp')])(
-    'is denied to members, outsiders and unsigned requests: %s',
+    'the operator’s chain history is denied to members, outsiders and unsigned requests: %s',
     async (url) => {
       const fixture = await sealed();
       for (const who of [BANK_A, STRANGER, undefined]) {

@@ -16,7 +16,7 @@ describe('a member that leaves', () => {
     return fixture;
   };
 
-  test('gets no more deliveries, keeps its registered destination, and can leave only once', async () => {
+  test('a member that leaves gets no more deliveries, keeps its registered destination, and can leave only once', async () => {
     const fixture = await joined();
     const left = await leave(fixture);
     expect(left).toMatchObject({ status: 200, json: { state: 'left', environmentBackupTarget: false, n: 4 } });
@@ -29,7 +29,7 @@ describe('a member that leaves', () => {
     );
   });
 
-  test('can register again from the start, within the usual daily limit', async () => {
+  test('a member that leaves can register again from the start, within the usual daily limit', async () => {
     const fixture = await joined();
     await leave(fixture);
     const back = await fixture.call(BANK_A, 'PUT', put, BUCKET);
@@ -42,14 +42,14 @@ describe('a member that leaves', () => {
     expect(statuses).toEqual([...Array.from({ length: 8 }, () => 200), 429]);
   });
 
-  test('can leave even after reaching the daily limit of changes', async () => {
+  test('a member can leave even after reaching the daily limit of changes', async () => {
     const fixture = await joined();
     for (let n = 0; n < 200; n++) await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 });
     expect((await fixture.call(BANK_A, 'PATCH', one, { chains: ['consortium'] })).status).toBe(429);
     expect((await leave(fixture)).json.state).toBe('left');
   });
 
-  test('cannot bypass an operator’s decision by leaving', async () => {
+  test('a member cannot bypass an operator’s decision by leaving', async () => {
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     const suspended = await joined();
     const fault = { name: 'SUSPENDED', message: 'm', remedy: 'r' };
@@ -85,7 +85,7 @@ describe('a member that the operator has removed', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ state: 'left', behind: [], progress: null });
   });
 
-  test('cannot see which user or machine removed it', async () => {
+  test('a removed member cannot see which user or machine removed it', async () => {
     const fixture = await takenOut();
     expect(JSON.stringify(await fixture.call(BANK_A, 'GET', one))).not.toContain('vault-host');
     const suspended = createApiFixture();

@@ -15,7 +15,7 @@ const put = '/members/bank-a/destination';
 const one = '/members/bank-a';
 
 describe('a member that registers itself', () => {
-  test('registers a bucket under its authenticated account, and gets nothing until it opts in', async () => {
+  test('a member registers a bucket under its authenticated account, and gets nothing until it opts in', async () => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect({ status, json }).toMatchObject({
@@ -31,14 +31,14 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json).toMatchObject({ ...json, totals: { files: 0 }, behind: [] });
   });
 
-  test('repeating a registration registers nothing new', async () => {
+  test('repeating a member’s registration changes nothing', async () => {
     const fixture = createApiFixture();
     const first = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect(await fixture.call(BANK_A, 'PUT', put, BUCKET)).toEqual(first);
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
   });
 
-  test('asking for a refill registers it again, within the daily limit', async () => {
+  test('asking for all files again counts as a new registration, within the daily limit', async () => {
     const fixture = createApiFixture();
     const { json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -71,7 +71,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'a-bucket-12' })).status).toBe(200);
   });
 
-  test('too many changes in a day are refused too', async () => {
+  test('a member’s changes are refused after too many in one day', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const statuses = [];
@@ -89,7 +89,7 @@ describe('a member that registers itself', () => {
     ['an access point’s alias', { bucket: 'something-s3alias' }],
     ['a Region that is none', { region: 'evil.example.com/' }],
     ['a key by its alias', { kmsKey: 'arn:aws:kms:eu-west-1:222222222222:alias/mine' }],
-  ])('cannot register %s', async (_what, field) => {
+  ])('a member cannot register %s', async (_what, field) => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, name: json.error.name }).toEqual({ status: 400, name: 'RequestInvalid' });
@@ -102,12 +102,12 @@ describe('a member that registers itself', () => {
     ['KeyElsewhere', { kmsKey: 'arn:aws:kms:eu-west-1:999999999999:key/1234abcd' }],
     ['KeyElsewhere', { kmsKey: 'arn:aws:kms:eu-west-2:222222222222:key/1234abcd' }],
     ['VaultItself', { bucket: 'acme-vault' }],
-  ])('is refused as %s for %j', async (name, field) => {
+  ])('a registration is refused as %s for %j', async (name, field) => {
     const { status, json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, error: json.error }).toMatchObject({ status: 400, error: { name, remedy: expect.any(String) } });
   });
 
-  test('may name its own key, and a bucket name reserved for its account', async () => {
+  test('a member may name its own key, and a bucket name reserved for its account', async () => {
     const kmsKey = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd';
     const bucket = 'ledgers-222222222222-eu-west-1-an';
     const { json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, bucket, kmsKey });
@@ -116,7 +116,7 @@ describe('a member that registers itself', () => {
 });
 
 describe('a member that changes its entry', () => {
-  test('can opt in, pause, resume, and choose chains', async () => {
+  test('a member can opt in, pause, resume, and choose chains', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -131,7 +131,7 @@ describe('a member that changes its entry', () => {
     expect(await patched({ chains: null })).toMatchObject({ state: 'active', chains: null });
   });
 
-  test('can turn chain files on or off, and omitted settings stay unchanged', async () => {
+  test('a member can turn chain files on or off, and omitted settings stay unchanged', async () => {
     const fixture = createApiFixture();
     expect((await fixture.call(BANK_A, 'PUT', put, BUCKET)).json.chainFiles).toBe(true);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -161,7 +161,7 @@ describe('a member that changes its entry', () => {
     { paused: true },
     { environmentBackupTarget: 'yes' },
     { chains: ['..'] },
-  ])('is refused for %j', async (body) => {
+  ])('a member’s change is refused for %j', async (body) => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect((await fixture.call(BANK_A, 'PATCH', one, body)).status).toBe(400);
@@ -260,7 +260,7 @@ describe('anyone other than the member', () => {
     expect({ status, name: json.error.name }).toEqual({ status: 403, name: 'CallerUnknown' });
   });
 
-  test('path traversal gives no access', async () => {
+  test('path traversal in a request to the members’ API gives no access', async () => {
     const fixture = createApiFixture();
     const dotted = await fixture.call(BANK_A, 'PUT', '/members/bank-a/../bank-b/destination', BUCKET);
     expect(dotted).toMatchObject({ status: 403, json: { error: { name: 'NotYourMember' } } });
@@ -320,7 +320,7 @@ describe('a request to the members’ API', () => {
 });
 
 describe('a member’s change through the API', () => {
-  test('a change starts a check and a delivery at once, and a read does not', async () => {
+  test('a member’s change starts a check and a delivery at once, and a read does not', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });

@@ -11,7 +11,7 @@ import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 const URL = '/nodes/consortium/backup';
 
 describe('the backup of a chain', () => {
-  test('follows the config until the operator changes it, and each change is a new version', async () => {
+  test('a chain’s backup settings follow the config until the operator changes them, each time as a new version', async () => {
     const fixture = createApiFixture();
     const initial = (await fixture.call(OPERATOR, 'GET', URL)).json;
     expect(initial).toEqual({
@@ -36,7 +36,7 @@ describe('the backup of a chain', () => {
     expect(await fixture.call(OPERATOR, 'GET', URL)).toEqual(put);
   });
 
-  test('two concurrent changes are both applied', async () => {
+  test('two concurrent changes to a chain’s settings are both applied', async () => {
     const fixture = createApiFixture();
     await Promise.all([{ enabled: true }, { timesADay: 3 }].map((body) => fixture.call(OPERATOR, 'PATCH', URL, body)));
     expect((await fixture.call(OPERATOR, 'GET', URL)).json).toMatchObject({ enabled: true, timesADay: 3, version: 2 });
@@ -49,13 +49,13 @@ describe('the backup of a chain', () => {
     ['PATCH', {}],
     ['PATCH', { timesADay: 0 }],
     ['PATCH', { enabled: true, every: 60 }],
-  ])('is not changed by %s of %j', async (method, body) => {
+  ])('a chain’s settings are not changed by %s of %j', async (method, body) => {
     const fixture = createApiFixture();
     expect((await fixture.call(OPERATOR, method, URL, body)).status).toBe(400);
     expect(fixture.vault.objects.size).toBe(0);
   });
 
-  test.each(['GET', 'PUT', 'PATCH'])('is denied to members and outsiders: %s', async (method) => {
+  test.each(['GET', 'PUT', 'PATCH'])('a chain’s settings are denied to members and outsiders: %s', async (method) => {
     const fixture = createApiFixture();
     for (const [who, name] of [
       [BANK_A, 'OperatorOnly'],
@@ -93,7 +93,7 @@ describe('the backup of a chain', () => {
     expect((await fixture.call(OPERATOR, 'GET', URL)).status).toBe(500);
   });
 
-  test('reports a run’s scheduled time, current step and newest finished file', async () => {
+  test('the API reports a run’s scheduled time, current step and newest finished file', async () => {
     const fixture = createApiFixture();
     const { vault } = fixture;
     const clock = { now: () => new Date() };

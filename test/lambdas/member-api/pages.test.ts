@@ -107,7 +107,7 @@ describe('a member’s read-back results', () => {
     expect(await getReadBack()).toBeNull();
   });
 
-  test('are paged oldest first, exactly as signed, including earlier destinations', async () => {
+  test('read-back results are paged oldest first, exactly as signed, including earlier destinations', async () => {
     const { call, prove, signer, leave } = await readableFixture();
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json).toEqual({ proofs: [], next: null });
     for (let n = 1; n <= 51; n++) await prove({ bytes: n });
@@ -124,7 +124,7 @@ describe('a member’s read-back results', () => {
     }
   });
 
-  test('only the member can read them', async () => {
+  test('only the member itself can read its read-back results', async () => {
     const { call, prove } = await readableFixture();
     await prove();
     const { status, json } = await call(BANK_B, 'GET', '/members/bank-a/proofs');
@@ -132,7 +132,7 @@ describe('a member’s read-back results', () => {
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json.proofs).toHaveLength(1);
   });
 
-  test('a result with an invalid signature is not returned', async () => {
+  test('a read-back result with an invalid signature is not returned', async () => {
     const { call, prove, vault, failures } = await readableFixture();
     for (let n = 1; n <= 3; n++) await prove({ bytes: n });
     const one = Buffer.from(vault.objects.get('proofs/bank-a/00000001.json') ?? []).toString();
@@ -144,7 +144,7 @@ describe('a member’s read-back results', () => {
 });
 
 describe('a chain’s history in the members’ API', () => {
-  test('is paged by manifest, with every file’s size and digest', async () => {
+  test('a chain’s history is paged by manifest, with every file’s size and digest', async () => {
     const fixture = createApiFixture();
     const history = new ToyHistory(fixture.vault);
     for (let n = 0; n < 52; n++) await history.seal(Buffer.from(`file ${n}`), Buffer.from(`and ${n}`));
@@ -161,7 +161,7 @@ describe('a chain’s history in the members’ API', () => {
     expect(rest).toMatchObject({ manifests: [{ seq: 51 }, { seq: 52 }], next: null });
   });
 
-  test('is available only for an existing chain that the member has chosen', async () => {
+  test('a chain’s history is available only for an existing chain that the member has chosen', async () => {
     const fixture = createApiFixture();
     const named = async (url: string) => (await fixture.call(BANK_A, 'GET', url)).json.error?.name;
     expect(await named('/members/bank-a/history')).toBe('NoSuchChain');

@@ -39,12 +39,12 @@ const THREE: readonly RdsAddress[] = [{ instance: 'a' }, { instance: 'b' }, { in
 const clusters = (count: number): readonly RdsAddress[] => Array.from({ length: count }, () => ({ cluster: 'x' }));
 
 describe('the snapshot quota check before a run', () => {
-  test('passes if the snapshots just fit', async () => {
+  test('the snapshot quota check passes if the snapshots just fit', async () => {
     const { ask } = await account(97);
     expect(await ask([...THREE, ...clusters(100)])).toEqual({ snapshots: 103 });
   });
 
-  test('refuses one snapshot too many, with the numbers, before anything is backed up', async () => {
+  test('the snapshot quota check refuses one snapshot too many, with the numbers, before anything is backed up', async () => {
     const { ask } = await account(98);
     await expect(ask([...THREE, { cluster: 'x' }])).rejects.toMatchObject({
       name: 'QuotaReached',
@@ -55,19 +55,19 @@ describe('the snapshot quota check before a run', () => {
     });
   });
 
-  test('uses the account’s own quota for each kind of snapshot', async () => {
+  test('the snapshot quota check uses the account’s own quota for each kind of snapshot', async () => {
     const { ask } = await account(98, 200);
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
     await expect(ask(clusters(201))).rejects.toThrow('0 manual snapshots of clusters + 201');
   });
 
-  test('is skipped for a node without snapshots, even if the quota is used up', async () => {
+  test('the snapshot quota check is skipped for a node without snapshots, even if the quota is used up', async () => {
     const { ask, asked } = await account(100);
     expect(await ask([])).toEqual({ snapshots: 0 });
     expect(asked()).toEqual([]);
   });
 
-  test('does not pass if RDS does not answer', async () => {
+  test('the snapshot quota check does not pass if RDS does not answer', async () => {
     const { rds, ask } = await account();
     const deny = { code: 'AccessDenied', status: 403 };
     rds.onCall(({ action }) => (action === 'DescribeAccountAttributes' ? deny : undefined));
@@ -84,16 +84,19 @@ describe('a database that cannot be snapshotted', () => {
     ['default key', { instance: 'c' }, { KmsKeyId: DEFAULT_KEY }],
   ];
 
-  test.each(spoilt)('is refused before the run’s first snapshot, even if it comes last: %s', async (why, last, as) => {
-    const { rds, ask, asked } = await account();
-    rds.addInstance('c', as);
-    const isDefaultKey = async (key: string) => key === DEFAULT_KEY;
-    await expect(ask([{ instance: 'a' }, { cluster: 'x' }, last], isDefaultKey)).rejects.toMatchObject({
-      name: 'SourceUnusable',
-      message: expect.stringContaining(why),
-    });
-    expect(asked().filter((action) => !action.startsWith('Describe'))).toEqual([]);
-  });
+  test.each(spoilt)(
+    'a database that cannot be snapshotted is refused before the first snapshot, even if it comes last: %s',
+    async (why, last, as) => {
+      const { rds, ask, asked } = await account();
+      rds.addInstance('c', as);
+      const isDefaultKey = async (key: string) => key === DEFAULT_KEY;
+      await expect(ask([{ instance: 'a' }, { cluster: 'x' }, last], isDefaultKey)).rejects.toMatchObject({
+        name: 'SourceUnusable',
+        message: expect.stringContaining(why),
+      });
+      expect(asked().filter((action) => !action.startsWith('Describe'))).toEqual([]);
+    },
+  );
 
   test('a stopped database, or one in an unknown state, is refused', async () => {
     const { rds, ask } = await account();

@@ -78,7 +78,7 @@ async function expireInFirstVault(seq: number): Promise<void> {
 }
 
 describe('retention in the second account', () => {
-  test('deletes the copies of expired backups, and nothing else', async () => {
+  test('retention in the second account deletes the copies of expired backups, and nothing else', async () => {
     await liveDays('manual', 'manual');
     fixture.there.addInstance('theirs');
     const Tags = fixture.copies()[0]?.shape.TagList ?? [];
@@ -95,7 +95,7 @@ describe('retention in the second account', () => {
     expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
   });
 
-  test('keeps daily backups that were all copied on one day', async () => {
+  test('retention in the second account keeps daily backups that were all copied on one day', async () => {
     for (let day = 0; day < 4; day++) {
       await takeBackup();
       fixture.pass(day < 3 ? DAY : 0);
@@ -107,7 +107,7 @@ describe('retention in the second account', () => {
     expect(await prune({ daily: 4 })).toMatchObject({ kept: 8, removed: 0 });
   });
 
-  test('deletes no copy that was made before retention was configured', async () => {
+  test('retention in the second account deletes no copy that was made before retention was configured', async () => {
     await liveDays('manual', 'manual');
     deployedAt = new Date(fixture.now().getTime() - 1000);
     await liveDays('manual', 'manual');
@@ -117,7 +117,7 @@ describe('retention in the second account', () => {
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
 
-  test('keeps a backup that was taken before an upgrade, and one on hold', async () => {
+  test('retention in the second account keeps a backup that was taken before an upgrade, and one on hold', async () => {
     await liveDays('pre-upgrade', 'manual', 'manual', 'manual');
     const hold = { node: 'toy-1', seq: 2, by: 'ann', until: new Date('2030-01-01') };
     await placeRetentionHold(hold, { vault: fixture.second, clock: fixture });
@@ -125,7 +125,7 @@ describe('retention in the second account', () => {
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
 
-  test('keeps the newest complete backup while each newer one lacks a snapshot', async () => {
+  test('retention in the second account keeps the newest complete backup while each newer one lacks a snapshot', async () => {
     await liveDays('manual', 'manual', 'manual');
     const { snapshots, clusterSnapshots } = fixture.there.state;
     snapshots.delete([...snapshots.keys()][1] ?? '');
@@ -133,7 +133,7 @@ describe('retention in the second account', () => {
     expect(await prune()).toMatchObject({ removed: 0 });
   });
 
-  test('deletes files only when both retentions allow it, and they are not copied again', async () => {
+  test('retention in the second account deletes files only when both retentions allow it, and they are not copied again', async () => {
     await liveDays('manual', 'manual', 'manual');
     const listReferences = () => [...fixture.second.objects.keys()].filter((key) => key.endsWith('.snapshot.json'));
     await expireInFirstVault(1);
@@ -153,7 +153,7 @@ describe('the second account’s own check', () => {
       { vault: fixture.second, clock: fixture },
     );
 
-  test('passes while backups arrive, and names the node when they stop', async () => {
+  test('the second account’s check passes while backups arrive, and names the node when they stop', async () => {
     await liveDays('manual');
     await expect(watch()).resolves.toEqual({});
     await expect(watch('never-copied')).rejects.toThrow('no recent backup of never-copied');
@@ -161,7 +161,7 @@ describe('the second account’s own check', () => {
     await expect(watch()).rejects.toMatchObject({ name: 'CopiesStopped', message: expect.stringContaining('toy-1') });
   });
 
-  test('fails if files arrive, but not their snapshots', async () => {
+  test('the second account’s check fails if files arrive, but not their snapshots', async () => {
     await liveDays('manual');
     fixture.pass(2 * DAY);
     await takeBackup();

@@ -4,7 +4,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-test('restores a missing dump in the first vault, and only reports one missing in the second', async () => {
+test('re-reading restores a missing dump in the first vault, and only reports one missing in the second', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   const { vault, keys } = fixture;
   const second = new MemoryVault();

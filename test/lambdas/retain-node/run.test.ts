@@ -33,14 +33,14 @@ async function fixture(...days: number[]) {
   return { vault, left, retain, ports };
 }
 
-test('the step applies the retention policy, and reports what it deleted', async () => {
+test('the retention step applies the retention policy, and reports what it deleted', async () => {
   const { vault, retain } = await fixture(1, 2, 3);
   expect(await listNodes({}, { vault })).toEqual({ nodes: ['toy-1'] });
   expect(await retain(2)).toMatchObject({ expired: ['toy-1/1'], damaged: [], busy: [] });
   expect(await retain(2)).toMatchObject({ expired: [], bytes: 0 });
 });
 
-test('the step’s result fits into a Step Functions state', async () => {
+test('the retention step’s result fits into a Step Functions state', async () => {
   const { left, retain } = await fixture(1);
   const one = { kind: 'instance', status: 'available', slot: 'gone', fence: 1 } as const;
   left.push(...Array.from({ length: 150 }, (_, n) => ({ ...one, id: `ledgerhold-7-toy-net-5-toy-1-x-${n}` })));
@@ -48,7 +48,7 @@ test('the step’s result fits into a Step Functions state', async () => {
   expect((await retain(1)).snapshots).toEqual([]);
 });
 
-test('the step leaves no gap between backups longer than the ledger’s pruning window', async () => {
+test('the retention step leaves no gap between backups longer than the ledger’s pruning window', async () => {
   const short = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 10 } };
   const { ports } = await fixture(1, 9, 10, 18, 19);
   const policy = { keep: { keepLast: 1, weekly: 9 }, timeZone: 'UTC' };

@@ -283,7 +283,7 @@ function damage(key: string, member: string): void {
 }
 
 describe('the watchdog, with the alarms as they are deployed', () => {
-  test('raises no alarm while all is well, and publishes a metric for each', async () => {
+  test('the watchdog raises no alarm while all is well, and publishes a metric for each', async () => {
     await sealAt(4);
     await sealAt(8);
     const { metrics } = await fixture.turn();
@@ -292,7 +292,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold')).toEqual([]);
   });
 
-  test.each(faults)('%s: %j', async (_, expected, fault) => {
+  test.each(faults)('%s: the watchdog raises the alarms %j', async (_, expected, fault) => {
     await sealAt(4);
     await sealAt(8);
     await fault();
@@ -306,7 +306,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());
   });
 
-  test('a stopped watchdog raises its own alarm first, and all that depend on it', () => {
+  test('a stopped watchdog raises its own alarm first, and then all that depend on it', () => {
     const absent = ofSets.filter(
       (name) =>
         getCloudWatchAlarmRule(name).missing === 'breaching' &&
@@ -334,7 +334,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 
-  test('each of its alarms is raised by a simulated fault', () => {
+  test('each watchdog alarm is raised by a simulated fault', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
     const watched = ofSets.filter((name) => getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));

@@ -96,13 +96,13 @@ describe('the alarm for RDS replication that differs from the config', () => {
   const BANK = 'ledgerhold-acme_bank_REPLICATION_UNSAFE';
   const replica = { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['standby'] };
 
-  test('is raised if a database lost its standby, or has another kind than configured', async () => {
+  test('the replication alarm is raised if a database lost its standby, or has another kind than configured', async () => {
     expect(await states(declared, databases({ MultiAZ: true }, replica))).toEqual({ [SYNC]: 'OK', [BANK]: 'OK' });
     expect(await states(declared, databases({ MultiAZ: false }, replica))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'OK' });
     expect(await states(declared, databases(replica, { MultiAZ: true }))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'ALARM' });
   });
 
-  test('is raised if RDS does not report how a database is replicated', async () => {
+  test('the replication alarm is raised if RDS does not report how a database is replicated', async () => {
     const rds = databases({ MultiAZ: true }, replica);
     rds.onCall(({ params }) =>
       params['DBInstanceIdentifier'] === 'sequencer-db' ? { code: 'AccessDenied', status: 403 } : undefined,
@@ -110,7 +110,7 @@ describe('the alarm for RDS replication that differs from the config', () => {
     expect(await states(declared, rds)).toEqual({ [SYNC]: 'ALARM', [BANK]: 'OK' });
   });
 
-  test('is only there for nodes that declare it, and replaces nothing in a deployed stack', () => {
+  test('the replication alarm exists only for nodes that declare replication, and replaces nothing in a stack', () => {
     expect(alarmsIn(undeclared)).toEqual([]);
     expect(watchedIn(undeclared).map(({ replication }) => replication)).toEqual([undefined, undefined]);
     const added = Object.keys(declared).filter((id) => !(id in undeclared));

@@ -90,7 +90,7 @@ const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
 const SLOT = '2026-11-01T08:00:00Z';
 
 describe('one watchdog run', () => {
-  test('measures each component’s age from the start of its backup, and reports what it could not measure', async () => {
+  test('the watchdog measures each component’s age from the start of its backup, and reports what it could not measure', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -116,22 +116,25 @@ describe('one watchdog run', () => {
     ['Europe/Zurich', '2026-10-25T03:00:00Z'],
     ['America/New_York', '2026-03-08T08:00:00Z'],
     ['America/New_York', '2026-11-01T09:00:00Z'],
-  ])('follows wall-clock time on the day of a clock change: in %s a run was due at %s', async (timeZone, slot) => {
-    const node = WatchedNode.parse({ ...watched('toy-1'), timeZone });
-    const input = { network, snapshots: false, ofNetwork: true, nodes: [node], keys: [] };
-    // Half an hour before the next one.
-    const now = () => new Date(Date.parse(slot) + 12_600_000);
-    const silence = async (vault: WatchedVault) => {
-      const { values, ports } = fixture(vault);
-      await run(input, { ...ports, clock: { now } });
-      return values.get('ScheduleSilence toy-1');
-    };
-    const begun = new WatchedVault();
-    await seal(begun, 'toy-1', slot);
-    expect([await silence(begun), await silence(new WatchedVault())]).toEqual([0, 12_600]);
-  });
+  ])(
+    'the watchdog follows wall-clock time on the day of a clock change: in %s a run was due at %s',
+    async (timeZone, slot) => {
+      const node = WatchedNode.parse({ ...watched('toy-1'), timeZone });
+      const input = { network, snapshots: false, ofNetwork: true, nodes: [node], keys: [] };
+      // Half an hour before the next one.
+      const now = () => new Date(Date.parse(slot) + 12_600_000);
+      const silence = async (vault: WatchedVault) => {
+        const { values, ports } = fixture(vault);
+        await run(input, { ...ports, clock: { now } });
+        return values.get('ScheduleSilence toy-1');
+      };
+      const begun = new WatchedVault();
+      await seal(begun, 'toy-1', slot);
+      expect([await silence(begun), await silence(new WatchedVault())]).toEqual([0, 12_600]);
+    },
+  );
 
-  test('still checks the other nodes if one cannot be read', async () => {
+  test('the watchdog still checks the other nodes if one cannot be read', async () => {
     const vault = new WatchedVault();
     for (const node of ['toy-1', 'toy-2', 'toy-3']) await seal(vault, node, SLOT);
     vault.refused = 'toy-2';
@@ -154,7 +157,7 @@ describe('one watchdog run', () => {
     expect(values.has('KeysEndangered')).toBe(false);
   });
 
-  test('does not count a backup as verified if its key is not the one in KMS', async () => {
+  test('the watchdog does not count a backup as verified if its key is not the one in KMS', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -163,7 +166,7 @@ describe('one watchdog run', () => {
     expect(values.get('Damages toy-1')).toBe(1);
   });
 
-  test('goes back to an older backup that is verified', async () => {
+  test('the watchdog falls back to an older backup that is verified', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', '2026-11-01T04:00:00Z');
     await seal(vault, 'toy-1', SLOT);
@@ -173,7 +176,7 @@ describe('one watchdog run', () => {
     expect(values.get('RpoAge toy-1 app')).toBe(540 + 14_400);
   });
 
-  test('sees a run as in progress until its lease expires', async () => {
+  test('the watchdog sees a run as in progress until its lease expires', async () => {
     const vault = new WatchedVault();
     const at = (time: string) => ({ vault, keys, now: () => new Date(time) });
     await createToySteps(at('2026-11-01T08:01:00Z'), buildToyRun(SLOT)).claim();
@@ -184,7 +187,7 @@ describe('one watchdog run', () => {
     expect(values.get('RunningFor toy-1')).toBe(0);
   });
 
-  test('trusts a snapshot reference only if RDS has the complete snapshot', async () => {
+  test('the watchdog trusts a snapshot reference only if RDS has the complete snapshot', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
@@ -215,7 +218,7 @@ describe('one watchdog run', () => {
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 
-  test('reports an outdated identities secret 15 minutes after the backup, and not before', async () => {
+  test('the watchdog reports an outdated identities secret 15 minutes after the backup, and not before', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
@@ -238,7 +241,7 @@ describe('one watchdog run', () => {
     expect(await at('2026-11-01T08:20:00Z', 'two')).toBe(0);
   });
 
-  test('reports the age and result of the newest signed restore test', async () => {
+  test('the watchdog reports the age and result of the newest signed restore test', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const drill = {
@@ -263,7 +266,7 @@ describe('one watchdog run', () => {
     expect(values.has('DrillAge toy-1')).toBe(false);
   });
 
-  test('makes the same few calls however many backups exist, and reads few nodes at once', async () => {
+  test('the watchdog makes the same few calls however many backups exist, and reads few nodes at once', async () => {
     const vault = new WatchedVault();
     const many = Array.from({ length: 15 }, (_, n) => `toy-${n + 1}`);
     for (const node of many) await seal(vault, node, SLOT);

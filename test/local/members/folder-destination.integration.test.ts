@@ -104,7 +104,7 @@ test('a member’s missing folder is reported, and is not created', async () => 
   expect(found).toMatchObject([{ name: 'NO_SUCH_FOLDER' }]);
 });
 
-test('a link inside the folder is reported, and is not followed', async () => {
+test('a symbolic link inside a member’s folder is reported, and is not followed', async () => {
   const path = await mkdtemp(join(tmpdir(), 'a-'));
   const elsewhere = await mkdtemp(join(tmpdir(), 'b-'));
   await symlink(elsewhere, join(path, 'ledgerhold'));
@@ -196,7 +196,7 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a link below the share is not followed either', async () => {
+  test('a symbolic link between a member’s share and its folder is not followed', async () => {
     const { path, elsewhere, open, put, all, cleanup } = await fixture();
     const underWay = open();
     await put(underWay, 'chain/n/1');

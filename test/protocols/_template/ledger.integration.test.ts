@@ -39,7 +39,7 @@ test('a newly listed ledger can be configured and planned', async () => {
   expect(stdout).toContain('the indexer must not know blocks that the restored node does not have');
 });
 
-test('its part of the config is checked like any other', async () => {
+test('a new ledger’s part of the config is validated like any other', async () => {
   await writeFile(join(cwd, 'wrong.yaml'), config().replace('rpc:', 'rcp:'));
   const { stderr, exit } = await run(['plan', '--config', 'wrong.yaml'], { cwd });
   expect(exit).toBe(2);

@@ -48,7 +48,7 @@ afterAll(async () => {
 });
 
 describe('the users of a participant', () => {
-  test('are read page by page, with the parties that it hosts for every identity provider', async () => {
+  test('a participant’s users are read page by page, with the parties that it hosts for every identity provider', async () => {
     const server = await start({});
     const { users, parties } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users.map(({ user }) => user)).toEqual([...state.users.keys()].map((id) => ({ id })));
@@ -58,13 +58,13 @@ describe('the users of a participant', () => {
     expect(server.calls.filter((call) => call === 'GET /v2/users')).toHaveLength(3);
   });
 
-  test('are read although one of them is deleted meanwhile', async () => {
+  test('a participant’s users are read although one of them is deleted meanwhile', async () => {
     const server = await start({ fault: (_, path) => (path.includes('user%207%2F') ? 404 : undefined) });
     const { users } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users).toHaveLength(24);
   });
 
-  test.each([429, 503])('are read although the participant answers %s twice', async (status) => {
+  test.each([429, 503])('a participant’s users are read although the participant answers %s twice', async (status) => {
     let left = 2;
     const server = await start({
       fault: (_, path) => {
@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     [403, 'LedgerApiRefused'],
     [404, 'NotLedgerApi'],
     [413, 'LedgerApiFailed'],
-  ])('are not backed up if the participant keeps answering %s: %s', async (status, name) => {
+  ])('a participant’s users are not backed up if the participant keeps answering %s: %s', async (status, name) => {
     const { origin } = await start({ fault: () => status });
     await expect(fetchUsersDocument(apiOf(origin), ports.now)).rejects.toMatchObject({ name });
   });
@@ -91,7 +91,7 @@ describe('the users of a participant', () => {
   test.each([
     ['another web page', '<html>'],
     ['other JSON', '{"participantId":7}'],
-  ])('are not taken from %s', async (_, body) => {
+  ])('users are not accepted from %s', async (_, body) => {
     await using other = await serve((_request, response) => response.end(body));
     await expect(fetchUsersDocument(apiOf(other.origin), ports.now)).rejects.toMatchObject({ name: 'NotLedgerApi' });
   });
@@ -125,7 +125,7 @@ describe('logging in to the Ledger API', () => {
     clientSecret: { env: 'SECRET' },
   });
 
-  test('is used for every call, and the stored document can be read again', async () => {
+  test('the Ledger API login is used for every call, and the stored list of users can be read again', async () => {
     const server = await start({ admin: 'admin', reader: 'reader' });
     const stored: Buffer[] = [];
     const store: FetchPorts['store'] = async (bytes) => {

@@ -73,7 +73,7 @@ afterAll(async () => {
 });
 
 describe('the users of a participant', () => {
-  test('are checked, backed up, verified and restore-tested', async () => {
+  test('a participant’s users are checked, backed up, verified and restore-tested', async () => {
     expect(await json('plan')).toMatchObject({ code: 'PLANNED' });
     const { stdout } = await cli('doctor');
     expect(stdout).toContain(`bank-users: users of ${participant.state.id}`);
@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
   });
 
-  test('are never stored unencrypted, and the receipt has only their count', async () => {
+  test('a participant’s users are never stored unencrypted, and the receipt has only their count', async () => {
     for (const { name, bytes } of await readAll(join(cwd, 'vault'))) {
       expect([name, bytes.includes('alice')]).toEqual([name, false]);
     }
@@ -145,7 +145,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(restored.users.size).toBe(4);
   });
 
-  test('gets its missing users, and keeps the existing ones', async () => {
+  test('a restored participant gets its missing users, and keeps the existing ones', async () => {
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2099-01-01T00:00:00Z' },
     ];
@@ -157,7 +157,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.providers.keys()]).toEqual(['partner']);
   });
 
-  test('before Canton 3.6, gets its parties only if the operator confirms that it has caught up', async () => {
+  test('before Canton 3.6, parties are restored only if the operator confirms that the participant has caught up', async () => {
     delete restored.times;
     await cli(...usersRestore());
     const { stdout } = await cli(...usersRestore());
@@ -168,7 +168,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
   });
 
-  test('gets no parties despite that confirmation if it reports being behind', async () => {
+  test('parties are not restored if the participant reports being behind, despite the operator’s confirmation', async () => {
     expect(await json(...usersRestore('--caught-up'))).toMatchObject({ code: 'USERS_RESTORED' });
     expect(restored.parties.size).toBe(0);
   });
@@ -189,7 +189,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(stdout).not.toContain('restore apply');
   });
 
-  test('is refused if it is another participant', async () => {
+  test('restoring users into another participant is refused', async () => {
     await using other = await startLedgerApi({ ...createEmptyParticipant(), id: buildPartyId('other') });
     await writeFile(join(cwd, 'other.yaml'), config(other.origin));
     const ended = await cli('restore', 'users', '--config', 'other.yaml', '--identity', 'identity.txt', '--json');
@@ -205,14 +205,14 @@ describe('the deduplication of a restored participant', () => {
     participant.state.namesAll = false;
   });
 
-  test('works again when the synchronizer’s time is later than the stop plus the tolerance', async () => {
+  test('command deduplication works again once synchronizer time passes the stop time plus the tolerance', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
     expect(stdout).toContain('is at 2026-11-21T08:01:30.000000Z, needs more than 2026-11-21T08:01:00.000000Z');
   });
 
-  test('lists the synchronizers that cannot be checked because the participant is not connected', async () => {
+  test('the deduplication check lists the synchronizers to which the participant is not connected', async () => {
     const old = 'old::1220ab';
     const passed = 'passed::1220ab';
     participant.state.namesAll = true;
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('is waited for, and both conditions are shown apart', async () => {
+  test('the deduplication check waits, and shows its two conditions separately', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
   });
 
-  test('is unknown before Canton 3.6, which does not report its progress', async () => {
+  test('deduplication is unknown before Canton 3.6, which does not report its progress', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);
@@ -253,7 +253,7 @@ describe('the deduplication of a restored participant', () => {
     ['--stopped', '21.11.2026', 'is not a date or time'],
     ['--stopped', '2999-01-01', 'is later than now'],
     ['--tolerance', '60', 'is not a duration'],
-  ])('refuses %s %s', async (option, value, why) => {
+  ])('the deduplication check refuses %s %s', async (option, value, why) => {
     const ended = await cli('restore', 'await-dedup', option, value, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([2, { error: { message: expect.stringContaining(why) } }]);
   });

@@ -8,7 +8,7 @@ const current = 'sync::1220aa::35-1';
 const other = 'other::1220bb::34-4';
 
 describe('an upgrade of a synchronizer', () => {
-  test('an upgrade is reported if the backup knows only the earlier synchronizer', () => {
+  test('a synchronizer upgrade is reported if the backup knows only the earlier synchronizer', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, other], [old, current, other])).toContain(
       `from ${old} to ${current}`,
     );
@@ -28,14 +28,14 @@ describe('commands are safe again after two waits', () => {
   const reached = (id: string, tables: Readonly<Record<string, FactRow[]>>) =>
     deduplicationWaits.find((each) => each.id === id)?.readProgress(facts(tables));
 
-  test('reads how far the ledger has processed each synchronizer’s events', () => {
+  test('the check after a restore reads how far the ledger has processed each synchronizer’s events', () => {
     const rows = [{ synchronizer_id: '3', record_time: '1795245949660855' }];
     expect(reached('events-processed', { lapi_ledger_end_synchronizer_index: rows })).toEqual([
       { source: 'synchronizer 3 of the ledger', value: '1795245949660855' },
     ]);
   });
 
-  test('uses the time of each synchronizer’s newest physical instance', () => {
+  test('the check after a restore uses the time of each synchronizer’s newest physical instance', () => {
     const found = reached('later-timestamp', {
       common_static_strings: [old, current, other].map((string, id) => ({ id: String(id), string })),
       common_sequenced_events: ['7', '9', '5'].map((ts, index) => ({ physical_synchronizer_idx: String(index), ts })),

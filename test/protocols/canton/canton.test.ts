@@ -32,7 +32,7 @@ function verdictOf(set: 'a' | 'b') {
 }
 
 describe('a recorded Canton network', () => {
-  test('dumps in the right order verify, on the physical synchronizer that both name', () => {
+  test('Canton dumps in the right order verify, on the physical synchronizer that both name', () => {
     expect(verdictOf('a')).toMatchObject({
       status: 'proven',
       comparisons: [
@@ -63,7 +63,7 @@ describe('a recorded Canton network', () => {
     );
   });
 
-  test('identifies each node', () => {
+  test('each node of a recorded Canton network is identified from its database', () => {
     const identities = CANTON_ROLES.map((role) => read(role, loadRecordedFacts('a')[role])).map((reading) =>
       reading.status === 'known' ? reading.identity?.replace(/::1220[0-9a-f]{64}$/, '') : reading.status,
     );
@@ -91,7 +91,7 @@ describe('detecting a database’s role', () => {
     });
   });
 
-  test('rows of two roles make the result unknown', () => {
+  test('a database with rows of two Canton roles has an unknown role', () => {
     const both = { ...participant, med_response_aggregations: buildRows({ request_id: '1' }) };
     expect(read('participant', both)).toEqual({
       status: 'unknown',
@@ -99,13 +99,13 @@ describe('detecting a database’s role', () => {
     });
   });
 
-  test('an app with unrecognized tables is unknown', () => {
+  test('an app database with unrecognized tables has an unknown role', () => {
     expect(read('app', {})).toEqual({ status: 'unknown', reason: 'no schema has a table store_last_ingested_offsets' });
   });
 });
 
 describe('a Canton node’s ledger position', () => {
-  test('a sequencer without blocks has its watermark as position', () => {
+  test('a sequencer without blocks uses its watermark as its ledger position', () => {
     const facts = {
       ...sequencer,
       seq_block_height: buildRows(),
@@ -177,7 +177,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('is unknown if a participant’s id differs from its database’s', () => {
+  test('a participant’s position is unknown if its id differs from its database’s', () => {
     const facts = buildLedgerFacts('7', {
       common_node_id: buildRows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
     });

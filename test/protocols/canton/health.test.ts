@@ -17,6 +17,6 @@ test.each([
     'sequencer-connection-pool : Ok()\ninternal-sequencer-connection-b-0 : Failed(Down)',
   ],
   ['the answer is not Canton’s', ''],
-])('a node works if %s', (_, body) => {
+])('a node counts as healthy if %s', (_, body) => {
   expect(findHealthProblem(body)).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import { readPrivateAndKmsKeyIds } from '../../../src/protocols/canton/keys.ts';
 
 const rows = (...given: FactRow[]) => [{ schema: 'public', status: 'rows', rows: given } as const];
 
-test('a Canton node has the keys in its database, encrypted or not, and those in a KMS', () => {
+test('a Canton node’s key list covers those in its database, encrypted or not, and those in a KMS', () => {
   const facts = {
     common_crypto_private_keys: rows(
       { key_id: '1220aa', wrapper_key_id: null },
@@ -18,7 +18,7 @@ test('a Canton node has the keys in its database, encrypted or not, and those in
   });
 });
 
-test('another kind of database has no keys, and a partly unreadable one is unknown', () => {
+test('a non-Canton database has no keys, and those of a partly unreadable one are unknown', () => {
   expect(readPrivateAndKmsKeyIds({ common_crypto_private_keys: [] })).toBeUndefined();
   const long = { common_crypto_private_keys: [{ schema: 'public', status: 'too-many-rows' } as const] };
   expect(() => readPrivateAndKmsKeyIds(long)).toThrow('too many rows');

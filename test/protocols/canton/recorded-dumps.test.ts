@@ -59,13 +59,13 @@ whenRecorded(
       expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });
 
-    test("a validator's empty schema is unknown as an app, and no participant at all", async () => {
+    test('a validator’s empty schema has an unknown position as an app, and is refused as a participant', async () => {
       const facts = await factsOf('validator-splice-0.4.15-EMPTY.dump', splice);
       expect(splice.positions.read('validator-app', facts)).toMatchObject({ status: 'unknown' });
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });
     });
 
-    test('a participant of the network is read as a validator’s too', async () => {
+    test('a Canton participant’s dump can also be read as a Splice validator’s participant', async () => {
       const facts = await factsOf('a-participant.dump', splice);
       expect(splice.positions.read('participant', facts)).toMatchObject({
         status: 'known',

@@ -70,7 +70,7 @@ describe('a validator app’s dump', () => {
     });
   });
 
-  test('is compared with its own participant alone among several dumps', () => {
+  test('among several dumps, an app’s is compared only with its own participant’s', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
     const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
@@ -80,7 +80,7 @@ describe('a validator app’s dump', () => {
     expect(judgeAsDumps(own, behind)).toMatchObject({ status: 'violated', findings: [{ code: 'OTHER_PARTICIPANT' }] });
   });
 
-  test('can continue from the last pruned offset, and not from an earlier one', () => {
+  test('an app can continue from its participant’s last pruned offset, but not from an earlier one', () => {
     const bound = {
       'lapi_parameters.participant_pruned_up_to_inclusive': buildRows({ participant_pruned_up_to_inclusive: '400' }),
     };
@@ -104,7 +104,7 @@ describe('the recorded sequencer', () => {
   const prunedTo = (ts: bigint) =>
     read('sequencer', { ...facts.sequencer, sequencer_lower_bound: buildRows({ ts: String(ts) }) });
 
-  test('lists its members without itself, and has pruned nothing', () => {
+  test('the recorded sequencer lists its members without itself, and has pruned nothing', () => {
     const { members, peers, servesFrom } = read('sequencer', facts.sequencer);
     expect({ members, peers, servesFrom }).toEqual({
       members: [read('mediator', facts.mediator).identity, participant.identity],
@@ -112,7 +112,7 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('lists other sequencers apart, and no disabled member', () => {
+  test('a sequencer’s member list keeps other sequencers separate, and omits disabled members', () => {
     const members = buildRows(
       { member: 'SEQ::b', enabled: 't' },
       { member: 'PAR::a', enabled: 't' },
@@ -130,7 +130,7 @@ describe('the recorded sequencer', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('matches an older receipt that has only positions, but not one with other members', () => {
+  test('a sequencer matches an older receipt that has only positions, but not one with other members', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

@@ -52,7 +52,7 @@ describe('a file of blocks', () => {
     });
   });
 
-  test('the result is the same however the stream is split', () => {
+  test('verifying a block file gives the same result however the stream is split', () => {
     const whole = verify(file);
     for (const piece of [1, 2, 7, 600, 4096]) expect(verifyBytes(file, keccak, 'auto', piece)).toEqual(whole);
   });
@@ -106,7 +106,7 @@ describe('a file of blocks', () => {
     ['a head that claims more than any block has', Uint8Array.of(0xfb, 0xff, 0xff, 0xff, 0xff)],
     ['a head that claims more than a file can hold', Uint8Array.of(0xff, 1, 1, 1, 1, 1, 1, 1, 1)],
     ['half a head', Uint8Array.of(0xf9, 0x01)],
-  ])('followed by %s is damaged there', (_what, garbage) => {
+  ])('a block file followed by %s is reported as damaged there', (_what, garbage) => {
     const { problems } = verify(file, garbage);
     expect(problems).toHaveLength(1);
     expect(JSON.stringify(problems)).toContain(String(file.length));
@@ -116,11 +116,14 @@ describe('a file of blocks', () => {
     ['transactions root', 1, 'toy transaction', (block: Uint8Array) => block.length - 30],
     ['ommers hash', 2, 'ommer', (block: Uint8Array) => block.length - 2],
     ['withdrawals root', 3, 'withdrawal', (block: Uint8Array) => block.length - 5],
-  ])('is damaged in its %s if one bit of block %i’s %s is flipped', (what, number, _item, at) => {
-    const { problems } = verify(flip(file, startOf(number) + at(chain.blocks[number] ?? file), 0));
-    const text = expect.stringMatching(new RegExp(`^its ${what} is 0x\\w+, but its header says 0x`)) as unknown;
-    expect(problems).toEqual([{ error: 'BlockDamaged', text, block: number, offset: startOf(number) }]);
-  });
+  ])(
+    'a block file is reported as damaged in its %s if one bit of block %i’s %s is flipped',
+    (what, number, _item, at) => {
+      const { problems } = verify(flip(file, startOf(number) + at(chain.blocks[number] ?? file), 0));
+      const text = expect.stringMatching(new RegExp(`^its ${what} is 0x\\w+, but its header says 0x`)) as unknown;
+      expect(problems).toEqual([{ error: 'BlockDamaged', text, block: number, offset: startOf(number) }]);
+    },
+  );
 
   test('a block without the withdrawals that its header commits to is damaged', () => {
     const [header, ...body] = RLP.decode(chain.blocks[3] ?? file) as Uint8Array[];
@@ -130,7 +133,7 @@ describe('a file of blocks', () => {
     ]);
   });
 
-  test('keeps unknown block fields, and says how many were not checked', async () => {
+  test('verification keeps unknown block fields, and says how many were not checked', async () => {
     const { blocks } = await buildToyChain([{}, { withdrawals: [], more: [[1, 2], Uint8Array.of(3)] }]);
     expect(verify(...blocks)).toMatchObject({ blocks: 2, unchecked: 2, problems: [] });
   });
@@ -160,7 +163,7 @@ describe('a chain of the Istanbul family', () => {
     });
   });
 
-  test('may change its rule from block to block', async () => {
+  test('a chain may change its header hash rule from block to block', async () => {
     const seals = [undefined, buildIbftSeal(), buildIbftSeal(), buildQbftSeal(), buildIbft2Seal(), undefined];
     const blocks = BLOCKS.map((block, at) => ({ ...block, ...(seals[at] && { seal: seals[at] }) }));
     const { problems, rules } = verify(...(await buildToyChain(blocks)).blocks);
@@ -229,7 +232,7 @@ describe('one flipped bit in a chain file', () => {
   );
 
   // Its list would be hashed as the string that it was.
-  test('that makes extra data a list is found', async () => {
+  test('a flipped bit that turns a header’s extra data into a list is detected', async () => {
     const seal = buildIbftSeal();
     const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) - 3;
@@ -244,7 +247,7 @@ describe('one flipped bit in a chain file', () => {
     expect(verifyBytes(flip(Buffer.concat(blocks), at, 3), keccak).problems).toEqual([]);
   });
 
-  test('in the last header is found by the hash that is expected of it, and by nothing in the file', () => {
+  test('a flipped bit in the last header is detected only by comparing with the expected hash', () => {
     const stateRoot = startOf(5) + 100;
     const flipped = verifyBytes(flip(file, stateRoot, 0), keccak);
     expect(flipped.problems).toEqual([]);

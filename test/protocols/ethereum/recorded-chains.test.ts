@@ -66,7 +66,7 @@ describeWithRecordings('recorded chains', () => {
     expect(blocksOf(one).map(({ hash }) => hash)).toEqual(blocksOf(other).map(({ hash }) => hash));
   });
 
-  test('EthereumJS gives the same hashes, from mainnet’s first to those of Prague', () => {
+  test('block hashes match EthereumJS’s, from mainnet’s first blocks to those of Prague', () => {
     for (const [file, count] of [
       ['besu-mainnet/blocks-0-999.rlp', 1000],
       ['execution-apis/chain.rlp', 54],

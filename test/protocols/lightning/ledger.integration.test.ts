@@ -58,7 +58,7 @@ afterAll(async () => {
 });
 
 describe('a Core Lightning node', () => {
-  test('its secret and recovery file are backed up, verified and restore-tested', async () => {
+  test('a Lightning node’s secret and recovery file are backed up, verified and restore-tested', async () => {
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
@@ -82,7 +82,7 @@ describe('a Core Lightning node', () => {
     });
   });
 
-  test('both are restored as files', async () => {
+  test('a Lightning node’s secret and recovery file are restored as files', async () => {
     for (const [component, bytes] of [
       ['hsm-secret', secret],
       ['emergency-recover', recovery],
@@ -94,7 +94,7 @@ describe('a Core Lightning node', () => {
     }
   });
 
-  test('leaves no secret unencrypted anywhere', async () => {
+  test('a Lightning backup leaves no secret unencrypted anywhere', async () => {
     const find = createSecretFinder(new Map([['hsm_secret', secret.toString('latin1')]]));
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
@@ -108,7 +108,7 @@ describe('a Core Lightning node', () => {
     if (getemergencyrecoverdata !== undefined) Object.assign(node.answers, { getemergencyrecoverdata });
   });
 
-  test('is refused with the secret of another node, or none', async () => {
+  test('a Lightning backup is refused if the secret is missing or belongs to another node', async () => {
     await writeFile(join(node.folder, 'hsm_secret'), randomBytes(32));
     expect(await json('backup')).toMatchObject({ code: 'HSM_SECRET_OF_OTHER_NODE' });
     expect((await cli('doctor')).stdout).toContain('is not the secret of the running node');
@@ -121,7 +121,7 @@ describe('a Core Lightning node', () => {
     ['is not replicated', {}],
     ['would continue without its replica', { plugin: { values_str: [PLUGIN] } }],
     ['on PostgreSQL', { wallet: { value_str: 'postgres://u:not-to-be-shown@db/ln' } }],
-  ])('is warned if its database %s', async (text, configs) => {
+  ])('a Lightning node gets a warning if its database %s', async (text, configs) => {
     const { listconfigs } = node.answers;
     node.answers['listconfigs'] = { result: { configs } };
     const { stdout } = await cli('doctor');
@@ -130,7 +130,7 @@ describe('a Core Lightning node', () => {
     expect(stdout).not.toContain('not-to-be-shown');
   });
 
-  test('is warned if its config has the plugin, and another line removes it', async () => {
+  test('a Lightning node gets a warning if its config adds the plugin, and another line removes it', async () => {
     const before = { ...node.answers };
     node.answers['plugin'] = { result: { command: 'list', plugins: [{ name: '/usr/libexec/pay', active: true }] } };
     const { stdout } = await cli('doctor');
@@ -138,7 +138,7 @@ describe('a Core Lightning node', () => {
     expect(stdout.replace(/\s+/g, ' ')).toContain('its database is not replicated: the config has');
   });
 
-  test('is reported while its changes are only in its spool', async () => {
+  test('a Lightning node is reported while its changes are only in its local spool', async () => {
     const spool = join(node.folder, 'ledgerhold-spool');
     Spool.open(join(spool, 'shop')).add({ version: 7, statements: ['any'] }, 1000);
     expect((await cli('doctor')).stdout.replace(/\s+/g, ' ')).toContain('it is running without its replica, and');

@@ -27,7 +27,7 @@ describeWithRecordings('the addresses of a recorded MultiChain network', () => {
   const derivation = () =>
     JSON.parse(readFileSync(getRecordingPath('multichain/derivation.json'), 'utf8')) as Derivation;
 
-  test('follow from the private keys, and those of multisigs from their scripts', () => {
+  test('MultiChain addresses are derived from private keys, and multisig addresses from their scripts', () => {
     const { keys, p2sh, ...chain } = derivation();
     expect(keys.length).toBe(200);
     const form = formOf({ ...chain, keys, p2sh });
@@ -37,13 +37,13 @@ describeWithRecordings('the addresses of a recorded MultiChain network', () => {
     );
   });
 
-  test('differ between chains, and a key of one chain is invalid in another', () => {
+  test('MultiChain addresses differ between chains, and a key of one chain is invalid in another', () => {
     const { ledger2, ...ledger1 } = derivation();
     expect(derivePrivateKeyAddress(ledger2.wif, formOf(ledger2))).toBe(ledger2.address);
     expect(derivePrivateKeyAddress(ledger2.wif, formOf({ ...ledger1, ledger2 }))).toBeUndefined();
   });
 
-  test('are not derived from a mistyped or truncated key, or from text', () => {
+  test('no address is derived from a mistyped or truncated key, or from arbitrary text', () => {
     const all = derivation();
     const wif = all.keys[0]?.wif ?? '';
     for (const text of [`${wif.slice(0, -1)}1`, wif.slice(1), wif.slice(0, -3), '', '0OIl', 'hello', `${wif}1`]) {

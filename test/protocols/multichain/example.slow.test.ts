@@ -22,7 +22,7 @@ async function lostNetwork(name: string) {
   return { password, start, master, balances: master.answer('getmultibalances') };
 }
 
-testWithTools('the page about MultiChain backs up a wallet, copies it to a standby, and restores it', async () => {
+testWithTools('the MultiChain guide’s commands back up a wallet, copy it to a standby, and restore it', async () => {
   const page = 'protocols/multichain.md';
   const { password, start, master, balances } = await lostNetwork('my-chain');
   await using _ = master;
@@ -51,7 +51,7 @@ testWithTools('the page about MultiChain backs up a wallet, copies it to a stand
   expect(fresh.answer('getmultibalances')).toEqual(balances);
 });
 
-testWithTools('the page about MultiChain restores by hand too: from the keys, and from a dump', async () => {
+testWithTools('the MultiChain guide’s manual steps restore a wallet from the keys, and from a dump', async () => {
   const { password, start, master, balances } = await lostNetwork('CHAIN');
   await using byKeys = await start();
   await using byDump: MockMultiChainNode = await start({ also: createImportWalletMethod(() => byDump) });

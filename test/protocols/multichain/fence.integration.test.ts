@@ -81,7 +81,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is refused while the old node runs, whatever the operator says, since both could spend the same funds', async () => {
+  test('a restore is refused while the old node runs, whatever the operator says, since both could spend the same funds', async () => {
     const [{ address } = { address: '' }] = network.keys;
     for (const more of [[], ['--fenced'], ['--because', 'its machine is gone']]) {
       expect(await apply(...more)).toMatchObject({
@@ -99,7 +99,7 @@ nodes:
     expect(peers.mine()).toEqual({ valid: [txid], invalid: [] });
   });
 
-  test('is refused while the old node answers at its recorded address, though no peer sees it', async () => {
+  test('a restore is refused while the old node answers at its recorded address, though no peer sees it', async () => {
     if (master !== undefined) peers.leave(master);
     for (const more of [[], ['--fenced'], ['--because', 'its machine is gone']]) {
       expect(await apply(...more)).toMatchObject({
@@ -116,7 +116,7 @@ nodes:
     expect(fresh?.wallet.size).toBe(1);
   });
 
-  test('sends no password to an address that is only in the vault, not in the config', async () => {
+  test('a restore sends no password to an address that is only in the vault, not in the config', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const headers: IncomingHttpHeaders[] = [];
@@ -132,7 +132,7 @@ nodes:
     expect(headers[0]).not.toHaveProperty('authorization');
   });
 
-  test('needs no confirmation once the old node is silent and no peer sees it', async () => {
+  test('a restore needs no confirmation once the old node is silent and no peer sees it', async () => {
     await all();
     await stop(master);
     expect(await apply('--dry-run')).toMatchObject({ code: 'PREVIEWED', fence: { state: 'fenced', missing: [] } });
@@ -163,7 +163,7 @@ nodes:
     }
   });
 
-  test('needs a confirmation if anyone can connect, since peers cannot tell who is connected', async () => {
+  test('a restore needs a confirmation if anyone can connect, since peers cannot tell who is connected', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     expect(await apply('--fenced')).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
@@ -175,7 +175,7 @@ nodes:
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('warns if the config points to the old node again after a restore', async () => {
+  test('a warning appears if the config points to the old node again after a restore', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     expect((await cli('doctor')).stdout).not.toContain('may be the old node');
@@ -194,7 +194,7 @@ nodes:
     expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toBeUndefined();
   });
 
-  test('reports an old node in `replaces` that has come back, even if no peer announces an address', async () => {
+  test('a restore reports an old node in `replaces` that has come back, even if no peer announces an address', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     const port = Number(new URL(master?.origin ?? '').port);
@@ -204,7 +204,7 @@ nodes:
     expect((await cli('backup', '--slot', 'later')).stderr).toContain('another node that has one of its keys');
   });
 
-  test('continues if a node of another chain has taken the old node’s port', async () => {
+  test('a restore continues if a node of another chain has taken the old node’s port', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const other = makeNetwork(1, 'chain-2');
@@ -216,7 +216,7 @@ nodes:
     });
   });
 
-  test('is refused while the standby works in place of the old node', async () => {
+  test('a restore is refused while the standby works in place of the old node', async () => {
     await stop(master);
     await config(fresh, `, standby: { rpc: '${replica?.origin}', ${auth} }`);
     expect(await apply('--fenced')).toMatchObject({
@@ -227,7 +227,7 @@ nodes:
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('is refused while a peer sees the old node, though it does not answer here', async () => {
+  test('a restore is refused while a peer sees the old node, though it does not answer here', async () => {
     await all();
     // As behind a firewall.
     await master?.[Symbol.asyncDispose]();
@@ -238,7 +238,7 @@ nodes:
     });
   });
 
-  test('does not mistake a new node for the old one when both announce one address, as after -initprivkey', async () => {
+  test('a restore does not mistake a new node for the old one when both announce one address, as after -initprivkey', async () => {
     await all();
     await stop(master);
     const [key] = network.keys;
@@ -254,7 +254,7 @@ nodes:
     await stop(twin);
   });
 
-  test('continues if the old node is paused and none of its addresses may send', async () => {
+  test('a restore continues if the old node is paused and none of its addresses may send', async () => {
     await all();
     master?.answer('pause', 'incoming,mining');
     expect(await apply()).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
@@ -270,7 +270,7 @@ nodes:
     });
   });
 
-  test('accepts and records the operator’s statement where nothing can be checked', async () => {
+  test('a restore accepts and records the operator’s statement where nothing can be checked', async () => {
     await stop(master);
     expect(await apply()).toMatchObject({
       code: 'FENCE_MISSING',
@@ -332,7 +332,7 @@ nodes:
     expect(await applySecond('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('is refused if the backup lacks keys that the node must have, and names them', async () => {
+  test('a restore is refused if the backup lacks keys that the node must have, and names them', async () => {
     await stop(master);
     const [known, ...missing] = [network.keys[0], newKey(), newKey()].map((key) => key?.address ?? '');
     await config(fresh, `, addresses: [${[known, ...missing].join(', ')}]`);

@@ -46,7 +46,7 @@ describe('the address of a key', () => {
 });
 
 describe('backing up a wallet', () => {
-  test('repeats until no new address appears', async () => {
+  test('a wallet backup repeats until no new address appears', async () => {
     const network = makeNetwork(8);
     const [watched, ...late] = [0, 1, 2].map(() => deriveKey(randomBytes(32), network.chain.parameters));
     if (watched === undefined) throw new Error('no key');
@@ -67,7 +67,7 @@ describe('backing up a wallet', () => {
     expect(watchOnly).toEqual([]);
   });
 
-  test('gives up on a wallet that keeps changing', async () => {
+  test('a wallet backup gives up on a wallet that keeps changing', async () => {
     const network = makeNetwork(1);
     const before = (method: string) => {
       const key = deriveKey(randomBytes(32), network.chain.parameters);
@@ -77,7 +77,7 @@ describe('backing up a wallet', () => {
     await expect(capture(node)).rejects.toMatchObject({ name: 'WalletChanging' });
   });
 
-  test('waits for a node whose request queue is full', async () => {
+  test('a wallet backup waits for a node whose request queue is full', async () => {
     const busy = [false, true, false, true];
     await using node = await startOwner(makeNetwork(3), { isBusy: () => busy.shift() ?? false });
     expect((await capture(node)).keys.length).toBe(3);
@@ -98,7 +98,7 @@ describe('backing up a wallet', () => {
     ['NotMultiChain', { fixed: { getblockchainparams: { 'chain-name': 'chain-1' } } }, {}],
     ['NotMultiChain', { fixed: { getinfo: 5 } }, {}],
     ['KeyOfOtherAddress', { fixed: { dumpprivkey: 'VEurfDfrJ87N8B8n7bUeLQQnLeJ56wek43afgY6wgrZMR2zL36wqhgAj' } }, {}],
-  ])('fails with %s, and stores nothing', async (name, options, more) => {
+  ])('a wallet backup fails with %s, and stores nothing', async (name, options, more) => {
     await using node = await startOwner(makeNetwork(3), options);
     const stored: Buffer[] = [];
     const error = await captureRejection(
@@ -122,7 +122,7 @@ describe('backing up a wallet', () => {
     });
   });
 
-  test('has the key of an address in the config that the node does not list', async () => {
+  test('a wallet backup includes the key of a configured address that the node does not list', async () => {
     const network = makeNetwork(2);
     await using listing = await startOwner({ ...network, keys: network.keys.slice(1) });
     const fixed = { listaddresses: listing.answer('listaddresses', '*', true, 2000, 0) };
@@ -133,7 +133,7 @@ describe('backing up a wallet', () => {
     expect(keys.slice(1)).toEqual([{ address: change?.address, key: change?.text, unlisted: true }]);
   });
 
-  test('does not shorten the time for which a wallet is unlocked', async () => {
+  test('a wallet backup does not shorten the time for which a wallet is unlocked', async () => {
     await using node = await startOwner(makeNetwork(1), { passphrase: password });
     node.answer('walletpassphrase', password, 86_400);
     const before = node.answer('getwalletinfo');
@@ -141,7 +141,7 @@ describe('backing up a wallet', () => {
     expect(node.answer('getwalletinfo')).toEqual(before);
   });
 
-  test('unlocks a wallet that is damaged too, and leaves an unlocked one alone', async () => {
+  test('a wallet backup also unlocks a damaged wallet, and leaves an unlocked one alone', async () => {
     await using node = await startOwner(makeNetwork(2), { passphrase: password, isDamaged: true });
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     expect((await capture(node, more)).keys).toHaveLength(2);
@@ -151,7 +151,7 @@ describe('backing up a wallet', () => {
     expect(node.calls.get('walletlock')).toBe(1);
   });
 
-  test('has a multisig address that the node only watches', async () => {
+  test('a wallet backup includes a multisig address that the node only watches', async () => {
     const network = makeNetwork(1);
     await using node = await startOwner(network);
     const address = deriveScriptAddress('51', network.chain.parameters);
@@ -159,7 +159,7 @@ describe('backing up a wallet', () => {
     expect(await capture(node)).toMatchObject({ watchOnly: [{ address, label: 'escrow' }], scripts: [] });
   });
 
-  test('continues while an asset is not in a block yet', async () => {
+  test('a wallet backup continues while an asset is not in a block yet', async () => {
     const network = makeNetwork(1);
     const [{ address } = { address: '' }] = network.keys;
     network.chain.balances.set(address, { block: 41, balance: [{ name: 'silver', assetref: null, qty: 5 }] });
@@ -167,7 +167,7 @@ describe('backing up a wallet', () => {
     expect(await capture(node)).toMatchObject({ balances: { [address]: [{ name: 'silver', qty: 5 }] } });
   });
 
-  test('stores nothing if the node exits meanwhile', async () => {
+  test('a wallet backup stores nothing if the node exits meanwhile', async () => {
     const ends = (method: string) => {
       if (method === 'dumpprivkey') void node[Symbol.asyncDispose]();
     };
@@ -178,7 +178,7 @@ describe('backing up a wallet', () => {
     expect(stored).toEqual([]);
   });
 
-  test('stores a key once if the node lists its address twice', async () => {
+  test('a wallet backup stores a key once if the node lists its address twice', async () => {
     const network = makeNetwork(3);
     await using node = await startOwner(network);
     const twice = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
@@ -186,7 +186,7 @@ describe('backing up a wallet', () => {
     expect((await capture(other)).keys.length).toBe(3);
   });
 
-  test('stores nothing from a truncated response', async () => {
+  test('a wallet backup stores nothing from a truncated response', async () => {
     await using node = await startOwner(makeNetwork(3));
     await using proxy = await serve(async (request, response) => {
       const { headers, method = '' } = request;
@@ -232,7 +232,7 @@ describe('restoring a wallet’s keys', () => {
   const putBack = async (node: MockMultiChainNode, bytes: Buffer, more?: object) =>
     await createKeysComponent(buildNodeConfig(node.origin, more)).restoreIntoNode?.(bytes, createFetchPorts([]));
 
-  test('continues after an interruption, and then rescans the chain', async () => {
+  test('a key restore continues after an interruption, and then rescans the chain', async () => {
     const network = makeNetwork(5);
     const bytes = await captured(network);
     let isCut = true;
@@ -251,7 +251,7 @@ describe('restoring a wallet’s keys', () => {
     expect(total?.qty).toBe(1 + 2 + 3 + 4 + 5);
   });
 
-  test('leaves the node’s other addresses alone', async () => {
+  test('a key restore leaves the node’s other addresses alone', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const other = deriveKey(randomBytes(32), network.chain.parameters);
@@ -261,7 +261,7 @@ describe('restoring a wallet’s keys', () => {
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 
-  test('imports the script of a multisig address that the node only watches', async () => {
+  test('a key restore imports the script of a multisig address that the node only watches', async () => {
     const network = makeNetwork(2);
     const members = network.keys.map(({ address }) => address);
     let address = '';
@@ -290,7 +290,7 @@ describe('restoring a wallet’s keys', () => {
     expect((await capture(node)).watchOnly).toEqual([{ address: watched }]);
   });
 
-  test('reports subscriptions that the node cannot have yet', async () => {
+  test('a key restore reports subscriptions that the node cannot have yet', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network, (old) => old.answer('subscribe', ['root', 'mail', 'gold']));
     const chain = { ...network.chain, streams: network.chain.streams.slice(0, 1), assets: [] };
@@ -301,7 +301,7 @@ describe('restoring a wallet’s keys', () => {
     });
   });
 
-  test('finds what has happened since the backup, and says how far the chain has advanced', async () => {
+  test('a key restore finds what has happened since the backup, and says how far the chain has advanced', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const [{ address } = { address: '' }] = network.keys;
@@ -343,7 +343,7 @@ describe('restoring a wallet’s keys', () => {
     expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
   });
 
-  test('is refused while a peer has a longer chain, connected or only named in the config', async () => {
+  test('a key restore is refused while a peer has a longer chain, connected or only named in the config', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network);
     const fixed = { getpeerinfo: [{ startingheight: 3, synced_headers: 45 }] };
@@ -361,19 +361,22 @@ describe('restoring a wallet’s keys', () => {
     expect([node.wallet.size, alone.wallet.size]).toEqual([0, 0]);
   });
 
-  test.each([42, 50])('is refused at block 45 if a surviving node has a fork of %d blocks', async (height) => {
-    const network = makeNetwork(1);
-    const bytes = await captured(network);
-    await using node = await startNode({ chain: { ...network.chain, height: 45 }, password });
-    const branch = { ...network.chain, height, hashAt: () => 'ab'.repeat(32) };
-    await using survivor = await startNode({ chain: branch, password });
-    const peers = [{ rpc: survivor.origin, auth: { password: { env: 'PASSWORD' } } }];
-    const error = await captureRejection(putBack(node, bytes, { peers }));
-    expect(error).toMatchObject({ name: 'SurvivorForked', remedy: expect.stringMatching(/^Do not connect/) });
-    expect(node.wallet.size).toBe(0);
-  });
+  test.each([42, 50])(
+    'a key restore is refused at block 45 if a surviving node has a fork of %d blocks',
+    async (height) => {
+      const network = makeNetwork(1);
+      const bytes = await captured(network);
+      await using node = await startNode({ chain: { ...network.chain, height: 45 }, password });
+      const branch = { ...network.chain, height, hashAt: () => 'ab'.repeat(32) };
+      await using survivor = await startNode({ chain: branch, password });
+      const peers = [{ rpc: survivor.origin, auth: { password: { env: 'PASSWORD' } } }];
+      const error = await captureRejection(putBack(node, bytes, { peers }));
+      expect(error).toMatchObject({ name: 'SurvivorForked', remedy: expect.stringMatching(/^Do not connect/) });
+      expect(node.wallet.size).toBe(0);
+    },
+  );
 
-  test('warns beforehand of a chain that may be longer, and of a damaged wallet that loses its encryption', async () => {
+  test('a key restore warns beforehand of a chain that may be longer, and of a damaged wallet that loses its encryption', async () => {
     const network = makeNetwork(1);
     network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
     const more = { walletPassphrase: { env: 'PASSWORD' } };
@@ -397,16 +400,19 @@ describe('restoring a wallet’s keys', () => {
     ['mine', [{ startingheight: -1 }], true],
     ['mine', [{}], false],
     ['send', [], false],
-  ])('with the permission %s and the peers %j pauses mining: %s', async (type, getpeerinfo, miningpaused) => {
-    const network = makeNetwork(1);
-    network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));
-    const bytes = await captured(network);
-    await using node = await startNode({ chain: network.chain, password, fixed: { getpeerinfo } });
-    await putBack(node, bytes);
-    expect(node.answer('getinfo')).toMatchObject({ miningpaused, incomingpaused: false });
-  });
+  ])(
+    'a key restore with the permission %s and the peers %j pauses mining: %s',
+    async (type, getpeerinfo, miningpaused) => {
+      const network = makeNetwork(1);
+      network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));
+      const bytes = await captured(network);
+      await using node = await startNode({ chain: network.chain, password, fixed: { getpeerinfo } });
+      await putBack(node, bytes);
+      expect(node.answer('getinfo')).toMatchObject({ miningpaused, incomingpaused: false });
+    },
+  );
 
-  test('imports nothing into another chain, or from a damaged document', async () => {
+  test('a key restore imports nothing into another chain, or from a damaged document', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     await using stranger = await startNode({ chain: makeNetwork(0).chain, password });
@@ -421,7 +427,7 @@ describe('restoring a wallet’s keys', () => {
     expect([stranger.wallet.size, node.wallet.size]).toEqual([0, 0]);
   });
 
-  test('does not succeed until the node has rescanned the chain', async () => {
+  test('a key restore does not succeed until the node has rescanned the chain', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const fixed = { importaddress: null };
@@ -457,7 +463,7 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
     expect(parseKeysReading(stored[0] ?? Buffer.of())).toEqual(captured.reading);
   });
 
-  test('include the keys of addresses that the node does not list', async () => {
+  test('keys backed up after a copy of wallet.dat include those of addresses that the node does not list', async () => {
     await using node = await startOwner({ chain, keys });
     const [, ...rest] = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
     await using other = await startOwner({ chain, keys }, { fixed: { listaddresses: rest } });
@@ -466,7 +472,7 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
   });
 
-  test('are refused if one is missing, which is named', async () => {
+  test('a key backup that lacks a key of wallet.dat is refused, and names it', async () => {
     await using node = await startOwner({ chain, keys: keys.slice(1) });
     const stored: Buffer[] = [];
     const capturing = captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);

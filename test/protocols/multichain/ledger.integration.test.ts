@@ -66,7 +66,7 @@ afterAll(async () => {
 });
 
 describe('a running MultiChain node', () => {
-  test('is checked, backed up, verified and restore-tested without being stopped', async () => {
+  test('a MultiChain node is checked, backed up, verified and restore-tested without being stopped', async () => {
     expect(await json('plan')).toMatchObject({ code: 'PLANNED' });
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(sealed).toMatchObject({ code: 'SEALED', verdict: 'proven' });
@@ -81,12 +81,12 @@ describe('a running MultiChain node', () => {
     expect(await readdir(join(cwd, 'shared'))).toEqual([]);
   });
 
-  test('leaves no private key unencrypted anywhere', async () => {
+  test('a MultiChain backup leaves no private key unencrypted anywhere', async () => {
     const find = createSecretFinder(new Map(own.map(({ address, text }) => [address, text])));
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
-  test('is warned about addresses that no backup has yet', async () => {
+  test('a MultiChain node gets a warning about addresses that no backup has yet', async () => {
     const [extra] = makeNetwork(1).keys;
     if (extra === undefined) throw new Error('no key');
     master.put({ address: extra.address, label: '' });
@@ -96,7 +96,7 @@ describe('a running MultiChain node', () => {
     (master.wallet as Map<string, unknown>).delete(extra.address);
   });
 
-  test('is warned when keys are missing from its wallet', async () => {
+  test('a MultiChain node gets a warning when keys are missing from its wallet', async () => {
     const lost = own.slice(-2);
     for (const { address } of lost) master.put({ address, label: '' });
     const { stdout, exit } = await cli('doctor');
@@ -113,7 +113,7 @@ describe('a running MultiChain node', () => {
     for (const key of lost) master.put({ address: key.address, key, label: '' });
   });
 
-  test('is not backed up if it has lost watch-only addresses or scripts', async () => {
+  test('a MultiChain node is not backed up if it has lost watch-only addresses or scripts', async () => {
     const multisig = [...master.wallet.values()].find(({ script }) => script !== undefined);
     if (multisig === undefined) throw new Error('no multisig');
     master.put({ address: watched.address, isLost: true });
@@ -137,7 +137,7 @@ describe('a lost MultiChain node', () => {
     isLost = false;
   });
 
-  test('is restored on a new node, with all its addresses and the same balances', async () => {
+  test('a lost MultiChain node is restored on a new node, with all its addresses and the same balances', async () => {
     await using fresh = await startNode({ chain, password });
     await writeFile(join(cwd, 'new.yaml'), config(fresh.origin, recipient));
     const into = ['--config', 'new.yaml', '--identity', 'identity.txt'];
@@ -167,7 +167,7 @@ describe('a lost MultiChain node', () => {
     expect(holdings(fresh)).toEqual(holdings(master));
   });
 
-  test('is not reported as restored on a node too far behind to know its streams', async () => {
+  test('a lost MultiChain node is not reported as restored on a node too far behind to know its streams', async () => {
     const behind = { ...chain, streams: chain.streams.slice(0, 1) };
     await using fresh = await startNode({ chain: behind, password });
     await writeFile(join(cwd, 'behind.yaml'), config(fresh.origin, recipient).replace('./vault', './vault-copy'));
@@ -187,7 +187,7 @@ describe('a lost MultiChain node', () => {
     });
   });
 
-  test('its keys can also be extracted to a file', async () => {
+  test('a MultiChain node’s keys can also be extracted to a file', async () => {
     const out = ['--only', 'keys', '--to', 'keys.json', '--identity', 'identity.txt'];
     expect(await json('restore', ...out)).toMatchObject({ code: 'WRITTEN' });
     const file = JSON.parse(await readFile(join(cwd, 'keys.json'), 'utf8')) as { keys: { key: string }[] };

@@ -20,7 +20,7 @@ test.each([
   ['https://standby.example.com', false],
   ['http://standby.example.com:6450', true],
   ['http://10.0.0.7:6450', true],
-])('keys travel unencrypted to %s: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
+])('whether keys would travel unencrypted to %s: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
 
 describe('a standby with the keys of its master', () => {
   let cwd = '';
@@ -63,7 +63,7 @@ nodes:
       ismine ? [address] : [],
     );
 
-  test('gets the new keys at each sync, and then has all of them, with the same balances', async () => {
+  test('a standby gets the new keys at each sync, and then has all of them, with the same balances', async () => {
     standby.answer('pause', 'mining');
     expect(await sync()).toMatchObject({ ok: true, code: 'IN_SYNC', addresses: 14, copied: { keys: 12, others: 2 } });
     expect(ownedBy(standby)).toEqual(expect.arrayContaining(ownedBy(master)));
@@ -89,7 +89,7 @@ nodes:
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
-  test('gets the script of a multisig address that it only watches', async () => {
+  test('a standby gets the script of a multisig address that it only watches', async () => {
     standby.answer('pause', 'mining');
     const partner = deriveKey(randomBytes(32), network.chain.parameters);
     const shared = master.answer('addmultisigaddress', 2, [network.keys[0]?.address, partner.publicKey]);
@@ -98,7 +98,7 @@ nodes:
     expect(standby.answer('validateaddress', shared)).toMatchObject({ script: 'multisig' });
   });
 
-  test('gets nothing while it could send too, or if it belongs to another blockchain', async () => {
+  test('a standby gets nothing while it could send too, or if it belongs to another blockchain', async () => {
     expect(await sync()).toMatchObject({ code: 'STANDBY_ACTIVE' });
     // Success, and no pause.
     standby.answer('pause', 'incoming,foo');
@@ -132,7 +132,7 @@ nodes:
     expect(late.wallet.size).toBe(0);
   });
 
-  test('gets the subscriptions, and is not in sync while it cannot have one', async () => {
+  test('a standby gets the subscriptions, and is not in sync while it cannot have one', async () => {
     const streams = network.chain.streams.slice(0, 2);
     await using late = await startNode({ chain: { ...network.chain, streams }, password });
     late.answer('pause', 'mining');
@@ -144,7 +144,7 @@ nodes:
     expect(await sync()).toMatchObject({ code: 'IN_SYNC', copied: { subscriptions: 1 } });
   });
 
-  test('gets the keys of an encrypted wallet with a warning', async () => {
+  test('a standby gets the keys of an encrypted wallet with a warning', async () => {
     await master[Symbol.asyncDispose]();
     master = await startOwner(network, { password, passphrase: password });
     standby.answer('pause', 'mining');
@@ -178,7 +178,7 @@ nodes:
     expect(await sync()).toMatchObject({ code: 'STANDBY_MISSING' });
   });
 
-  test('`doctor` checks it, and says which node may send', async () => {
+  test('`doctor` checks a standby, and says which node may send transactions', async () => {
     const doctor = async () => (await cli('doctor')).stdout;
     expect(await doctor()).toContain('master and the standby of master are both unpaused');
     standby.answer('pause', 'mining');
@@ -189,7 +189,7 @@ nodes:
     expect(await doctor()).toContain('neither may send');
   });
 
-  test('`status` shows it, and which node may send', async () => {
+  test('`status` shows a standby, and which node may send transactions', async () => {
     const status = async () => (await cli('status')).stdout;
     expect(await status()).toContain(
       `BOTH CAN SPEND THE SAME ASSETS: ${master.origin} may send, ${standby.origin} may send`,

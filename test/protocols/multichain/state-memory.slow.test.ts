@@ -10,7 +10,7 @@ import { startReplicaFixture } from '../../support/replica.ts';
 const FILES = 16;
 
 // How little it takes is measured by `bench/multichain-state.ts`: it depends on the machine.
-test('a copy of 1 GiB takes a fraction of its size in memory', async () => {
+test('backing up a 1 GiB data folder takes a fraction of its size in memory', async () => {
   await using fixture = await startReplicaFixture(randomBytes(64 * 2 ** 20));
   const { cwd, data, env } = fixture;
   const blocks = (n: number) => join(data, 'blocks', `blk${String(n).padStart(5, '0')}.dat`);

@@ -53,7 +53,7 @@ async function makeData(): Promise<string> {
 }
 
 describeWithRecordings('the data folder of a real replica', () => {
-  test('is restored byte for byte', async () => {
+  test('a real replica’s data folder is restored byte for byte', async () => {
     execFileSync('tar', ['-xJf', getRecordingPath('multichain/files/stopped-replica-m3.tar.xz'), '-C', folder]);
     const archive = await archiveOf(join(folder, 'ledger1'));
     expect(reader?.(archive)).toMatchObject({
@@ -114,7 +114,7 @@ async function digests(root: string): Promise<Map<string, string>> {
 }
 
 describe('a stored data folder', () => {
-  test('reads the same at once and as a stream', async () => {
+  test('a stored data folder reads the same at once and as a stream', async () => {
     const archive = await archiveOf(await makeData());
     expect(await reader?.stream?.(inHalves(archive))).toEqual(reader?.(archive));
     expect(reader?.(archive)).toMatchObject({ status: 'known' });
@@ -132,7 +132,7 @@ describe('a stored data folder', () => {
     await expect(splitDataFolderIntoTarChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
   });
 
-  test('is not stored if a file name is too long, and that name is reported', async () => {
+  test('a data folder is not stored if a file name is too long, and that name is reported', async () => {
     const data = await makeData();
     const name = 'f'.repeat(101);
     await writeFile(join(data, name), '');
@@ -142,7 +142,7 @@ describe('a stored data folder', () => {
     });
   });
 
-  test('has a folder that was moved to another disk', async () => {
+  test('a backup of the data folder includes a subfolder that was moved to another disk', async () => {
     const data = await makeData();
     await mkdir(join(folder, 'disk'));
     await writeFile(join(folder, 'disk', 'chunks0.dat'), 'an item');
@@ -150,7 +150,7 @@ describe('a stored data folder', () => {
     expect((await archiveOf(data)).includes('an item')).toBe(true);
   });
 
-  test('stores a chunk for each large file, which shows whether it has changed', async () => {
+  test('a backup of the data folder stores a chunk for each large file, which shows whether it has changed', async () => {
     const data = await makeData();
     const path = join(data, 'blocks', 'blk00000.dat');
     await writeFile(path, Buffer.alloc(5 * 2 ** 20));

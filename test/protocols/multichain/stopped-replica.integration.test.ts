@@ -47,7 +47,7 @@ describe('the files of a replica that is stopped', () => {
     });
   }
 
-  test('are backed up if nothing changes them', async () => {
+  test('a stopped replica’s files are backed up if nothing changes them', async () => {
     expect(await capture(async () => {})).toMatchObject({ artifacts: [{ key: 'state.tar' }] });
   });
 

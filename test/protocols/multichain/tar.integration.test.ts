@@ -43,7 +43,7 @@ const files = [
 ] as const;
 
 describe('a tar archive of a data folder', () => {
-  test('the system’s tar can read it', () => {
+  test('the system’s tar can read the archive of a data folder', () => {
     const input = archive(files);
     const names = execFileSync('tar', ['-tf', '-'], { input }).toString().trim().split('\n');
     expect(names).toEqual(files.map(([path]) => path));
@@ -52,13 +52,13 @@ describe('a tar archive of a data folder', () => {
     }
   });
 
-  test.each([1, 511, 512, 10_000])('reads the same in pieces of %i bytes', (step) => {
+  test.each([1, 511, 512, 10_000])('a tar archive reads the same in pieces of %i bytes', (step) => {
     const { entries, content } = read(archive(files), step);
     expect(entries).toEqual(files.map(([path, bytes]) => file(path, bytes.length)));
     expect(content.equals(Buffer.concat(files.map(([, bytes]) => bytes)))).toBe(true);
   });
 
-  test('can have a file of more than 8 GiB', () => {
+  test('a tar archive can have a file of more than 8 GiB', () => {
     const entry = file('large', 2 ** 40 + 7);
     const found: TarEntry[] = [];
     createTarReader((each) => found.push(each)).push(encodeTarHeader(entry));
@@ -69,11 +69,11 @@ describe('a tar archive of a data folder', () => {
     ['is cut', (bytes: Buffer) => bytes.subarray(0, -512)],
     ['goes on after its end', (bytes: Buffer) => Buffer.concat([bytes, bytes])],
     ['has a changed header', (bytes: Buffer) => Buffer.concat([Buffer.from('x'), bytes.subarray(1)])],
-  ])('is damaged if it %s', (_what, change) => {
+  ])('a tar archive is damaged if it %s', (_what, change) => {
     expect(() => read(change(archive(files)))).toThrow(expect.objectContaining({ name: 'TarDamaged' }));
   });
 
-  test('refuses a long name that cannot be split at a slash', () => {
+  test('the tar writer refuses a long name that cannot be split at a slash', () => {
     expect(() => encodeTarHeader(file('f'.repeat(101), 0))).toThrow(RangeError);
   });
 });

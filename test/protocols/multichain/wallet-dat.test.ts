@@ -15,7 +15,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
     return { keys, form, wallet };
   };
 
-  test('contains every address that the node has a key for, and no reserve key', () => {
+  test('a real wallet.dat yields every address that the node has a key for, and no reserve key', () => {
     const { keys, form, wallet } = readRecording();
     const addresses = extractOwnedAddresses(wallet, form);
     expect(addresses).toHaveLength(200);
@@ -25,7 +25,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
     expect(addresses?.toSorted()).toEqual(dumped.toSorted());
   });
 
-  test('is not read where it is cut, or is something else', () => {
+  test('a wallet.dat is not read if it is truncated, or has another format', () => {
     const { form, wallet } = readRecording();
     expect(extractOwnedAddresses(wallet.subarray(0, -1), form)).toBeUndefined();
     expect(extractOwnedAddresses(file('files/dumpwallet.txt'), form)).toBeUndefined();
@@ -35,7 +35,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   });
 });
 
-test('the fake node writes a wallet.dat in this format', () => {
+test('the fake node writes a wallet.dat in MultiChain’s format', () => {
   const { chain, keys } = makeNetwork(5);
   const addresses = extractOwnedAddresses(buildWalletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
   expect(addresses).toEqual(keys.slice(0, 3).map(({ address }) => address));

@@ -22,7 +22,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
   test.each([
     [WALLET_FILE_CONTENT, 'backupwallet.wallet.dat', 'wallet-file'],
     [WALLET_DUMP_CONTENT, 'dumpwallet.txt', 'wallet-dump'],
-  ])('is recognized as %s, and is unknown if truncated anywhere', async (content, name, role) => {
+  ])('a wallet export is recognized as %s, and is unknown if truncated anywhere', async (content, name, role) => {
     const bytes = await readFile(getRecordingPath(`multichain/files/${name}`));
     expect(read(content, bytes)).toMatchObject({ status: 'known', role });
     for (const length of [0, 30, 600, bytes.length >> 1, bytes.length - 1]) {
@@ -30,7 +30,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
     }
   });
 
-  test('is unknown if the node ran out of disk space while writing it', async () => {
+  test('a wallet export is unknown if the node ran out of disk space while writing it', async () => {
     const bytes = await readFile(getRecordingPath('multichain/files/dumpwallet-truncated.txt'));
     expect(read(WALLET_DUMP_CONTENT, bytes)).toMatchObject({ status: 'unknown' });
   });
@@ -43,25 +43,28 @@ describe('backing up the node’s own wallet export', () => {
   });
   afterEach(() => rm(folder, { recursive: true, force: true }));
 
-  test.each([0, 1])('removes the export afterwards, and a killed run’s leftovers (file %s)', async (which) => {
-    await using node = await startOwner(makeNetwork(2));
-    const file = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }))[which];
-    if (file === undefined) throw new Error('no file');
-    // A folder cannot be overwritten, like a file of another user.
-    await mkdir(join(folder, `ledgerhold-master-${file.component}-killed`, 'locked'), { recursive: true });
-    await writeFile(join(folder, `ledgerhold-master-${file.component}-killed`, 'wallet'), 'a key');
-    // `backupwallet` writes a file in place of a folder that is gone, such as after an interruption.
-    await writeFile(join(folder, `ledgerhold-master-${file.component}-late`), 'a key');
-    await writeFile(join(folder, 'other'), 'not ours');
-    const stored: Buffer[] = [];
-    expect(await file.capture(createFetchPorts(stored))).toMatchObject({
-      reading: { status: 'known', role: file.component },
-    });
-    for (const { key } of node.wallet.values()) expect(stored[0]?.includes(key?.text ?? '')).toBe(true);
-    expect(await readdir(folder)).toEqual(['other']);
-  });
+  test.each([0, 1])(
+    'a backup removes the wallet export afterwards, and a killed run’s leftovers (file %s)',
+    async (which) => {
+      await using node = await startOwner(makeNetwork(2));
+      const file = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }))[which];
+      if (file === undefined) throw new Error('no file');
+      // A folder cannot be overwritten, like a file of another user.
+      await mkdir(join(folder, `ledgerhold-master-${file.component}-killed`, 'locked'), { recursive: true });
+      await writeFile(join(folder, `ledgerhold-master-${file.component}-killed`, 'wallet'), 'a key');
+      // `backupwallet` writes a file in place of a folder that is gone, such as after an interruption.
+      await writeFile(join(folder, `ledgerhold-master-${file.component}-late`), 'a key');
+      await writeFile(join(folder, 'other'), 'not ours');
+      const stored: Buffer[] = [];
+      expect(await file.capture(createFetchPorts(stored))).toMatchObject({
+        reading: { status: 'known', role: file.component },
+      });
+      for (const { key } of node.wallet.values()) expect(stored[0]?.includes(key?.text ?? '')).toBe(true);
+      expect(await readdir(folder)).toEqual(['other']);
+    },
+  );
 
-  test('fails if the node reports success for a file that it has cut, and leaves nothing', async () => {
+  test('a backup fails if the node reports success for a truncated wallet export, and leaves nothing', async () => {
     const before = (method: string, [path]: readonly unknown[]) => {
       if (method === 'dumpwallet') writeFileSync(String(path), '# Wallet dump created by MultiChain\n# * Best block');
     };
@@ -72,7 +75,7 @@ describe('backing up the node’s own wallet export', () => {
     expect([stored, await readdir(folder)]).toEqual([[], []]);
   });
 
-  test('leaves no copy in the folder of a node that runs in a container', async () => {
+  test('a backup leaves no wallet export in the folder of a node that runs in a container', async () => {
     const root = join(folder, 'container');
     const walletFolder = join(folder, 'shm');
     for (const path of [walletFolder, join(root, walletFolder)]) await mkdir(path, { recursive: true });
@@ -87,7 +90,7 @@ describe('backing up the node’s own wallet export', () => {
     expect(listWalletFileComponents(reduced.node)).toEqual([]);
   });
 
-  test('fails with a named error if the folder does not exist', async () => {
+  test('a backup fails with a named error if the folder for wallet exports does not exist', async () => {
     await using node = await startOwner(makeNetwork(1));
     for (const file of listWalletFileComponents(
       buildNodeConfig(node.origin, { walletFolder: join(folder, 'missing') }),

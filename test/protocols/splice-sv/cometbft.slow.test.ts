@@ -90,7 +90,7 @@ nodes:
     });
   });
 
-  test('fails the run if its snapshot does not get ready, and none is left', async () => {
+  test('a backup fails if CometBFT’s volume snapshot does not get ready, and leaves no snapshot', async () => {
     const before = await snapshots();
     await config('cometbft-data', { readyWithin: '1 second' });
     await writeFile(inCluster('slow'), '');
@@ -108,7 +108,7 @@ nodes:
     });
   });
 
-  test('its snapshot is deleted with its backup, and those of kept backups stay', async () => {
+  test('CometBFT’s volume snapshot is deleted with its backup, and those of kept backups stay', async () => {
     await config('cometbft-data', { more: 'retention: { keepLast: 1 }' });
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const old = await snapshots();

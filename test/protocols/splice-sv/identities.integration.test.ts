@@ -42,7 +42,7 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
   };
 }
 
-test('the exact bytes are stored, and the receipt names their owner but no key', async () => {
+test('a super validator’s identities are stored byte for byte, and the receipt names their owner but no key', async () => {
   const answer = buildSvIdentities();
   const asked: unknown[] = [];
   await using server = await serve((request, response) => {
@@ -80,16 +80,19 @@ test.each([
   [200, { identities: { ...identities, mediator: undefined } }, 'NotSvIdentities', 'violation'],
   [200, { identities: { ...identities, participant: { id: SENTINEL } } }, 'NotSvIdentities', 'violation'],
   [200, buildSvIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
-])('%i with %.40j is %s, and the response is not printed', async (status, body, name, kind) => {
-  await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
-  const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };
-  const error = await captureRejection(fetchSvIdentities(source, portsTo(server.origin)));
-  expect(error).toBeInstanceOf(LedgerholdError);
-  expect(error).toMatchObject({ name, kind });
-  expect(dumpError(error)).not.toContain(SENTINEL);
-});
+])(
+  'the HTTP status %i with %.40j is reported as %s, and the response is not printed',
+  async (status, body, name, kind) => {
+    await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
+    const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };
+    const error = await captureRejection(fetchSvIdentities(source, portsTo(server.origin)));
+    expect(error).toBeInstanceOf(LedgerholdError);
+    expect(error).toMatchObject({ name, kind });
+    expect(dumpError(error)).not.toContain(SENTINEL);
+  },
+);
 
-test('a Lambda calls the same endpoint, with a secret from Secrets Manager', async () => {
+test('a Lambda fetches a super validator’s identities, with a secret from Secrets Manager', async () => {
   const asked: string[] = [];
   await using server = await serve((request, response) => {
     asked.push(request.url ?? '');

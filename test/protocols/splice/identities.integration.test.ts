@@ -33,7 +33,7 @@ async function outcomeOf(handler: RequestListener, settings?: HttpSettings, regi
 }
 
 describe('fetchIdentities', () => {
-  test('fetches with a bearer token, and returns the exact bytes and a summary without secrets', async () => {
+  test('fetchIdentities fetches with a bearer token, and returns the exact bytes and a summary without secrets', async () => {
     const dump = buildIdentitiesDump();
     const text = JSON.stringify(dump, null, 2);
     const asked: unknown[] = [];
@@ -53,19 +53,19 @@ describe('fetchIdentities', () => {
     return await fetchIdentities(sourceAt(server), callsTo(server));
   };
 
-  test('distinguishes a dump of KMS keys from one of private keys, and names the KMS keys', async () => {
+  test('fetchIdentities distinguishes a dump of KMS keys from one of private keys, and names the KMS keys', async () => {
     const kmsKeys = ['key-of-encryption', 'key-of-namespace', 'key-of-signing'];
     expect(await factsOf(buildKmsDump())).toMatchObject({ class: 'kms', kmsKeys });
   });
 
-  test('accepts a key whose name is null', async () => {
+  test('fetchIdentities accepts a key whose name is null', async () => {
     for (const dump of [buildIdentitiesDump(), buildKmsDump()]) {
       const [first, ...others] = dump.keys;
       expect(await factsOf({ ...dump, keys: [{ ...first, name: null }, ...others] })).toMatchObject({ keys: 3 });
     }
   });
 
-  test('the fingerprint depends only on id and keys, not on snapshot, version or order', async () => {
+  test('the identities’ fingerprint depends only on id and keys, not on snapshot, version or order', async () => {
     const dump = buildIdentitiesDump();
     const { fingerprint } = await factsOf(dump);
     const again = {
@@ -79,7 +79,7 @@ describe('fetchIdentities', () => {
     expect((await factsOf({ ...dump, id: buildParticipantId('bob') })).fingerprint).not.toBe(fingerprint);
   });
 
-  test('a hand-made dump may lack a version, and unknown fields are ignored', async () => {
+  test('a hand-made identities dump may lack a version, and unknown fields are ignored', async () => {
     const { version, ...dump } = buildIdentitiesDump();
     expect(await factsOf({ ...dump, future: true })).toMatchObject({ version: undefined });
   });
@@ -165,7 +165,7 @@ describe('fetchIdentities', () => {
   );
 
   test.each(['A', 'AAA', 'AA=A', 'AAAA\n', 'AA-_', ' AAAA', 'AB==', ''])(
-    'a key of %j is not base64',
+    'the key %j in an identities dump is rejected as invalid base64',
     async (keyPair) => {
       const { keys, ...dump } = buildIdentitiesDump();
       const error = await outcomeOf(answering({ ...dump, keys: [{ keyPair, name: 'namespace' }, ...keys.slice(1)] }));
@@ -173,7 +173,7 @@ describe('fetchIdentities', () => {
     },
   );
 
-  test('a body that stalls ends at the deadline', async () => {
+  test('an identities response that stalls is cut off at the deadline', async () => {
     const error = await outcomeOf((_, response) => void response.write('{"id":'), { totalMs: 100 });
     expect(error).toMatchObject({ name: 'RequestTimedOut', kind: 'external' });
   });
@@ -196,7 +196,7 @@ describe('captureIdentities', () => {
     plain: { size: 4, sha256: sha256(Buffer.from('plain')) },
   };
 
-  test('stores the bytes once, discards them, and returns only what a receipt may contain', async () => {
+  test('captureIdentities stores the bytes once, discards them, and returns only what a receipt may contain', async () => {
     const dump = buildKmsDump();
     await using server = await serve(answering(dump));
     const given: Uint8Array[] = [];
@@ -226,7 +226,7 @@ describe('captureIdentities', () => {
     });
   });
 
-  test('never stores invalid identities', async () => {
+  test('captureIdentities never stores invalid identities', async () => {
     await using server = await serve(answering({ ...buildIdentitiesDump(), keys: [] }));
     const store = () => Promise.reject(new Error('stored'));
     await expect(captureIdentities(sourceAt(server), callsTo(server), store)).rejects.toMatchObject({
@@ -257,7 +257,7 @@ describe('captureIdentities', () => {
     await expect(capture).rejects.toThrow('given up');
   });
 
-  test('discards the bytes when they cannot be stored', async () => {
+  test('captureIdentities discards the bytes when they cannot be stored', async () => {
     await using server = await serve(answering(buildIdentitiesDump()));
     let given: Uint8Array = Buffer.alloc(0);
     const store = (bytes: Uint8Array) => {

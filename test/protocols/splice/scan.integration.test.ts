@@ -28,13 +28,13 @@ async function factsFrom(serial: unknown, listed: unknown) {
 const global = 'global-domain::1220ab';
 
 describe('fetchScanFacts', () => {
-  test('names the synchronizer whose sequencers have the active serial', async () => {
+  test('the Scan query names the synchronizer whose sequencers have the active serial', async () => {
     const domainSequencers = [domain('old::1220cd', [3, 0]), domain(global, [4, 1], [4, 1], [3, 0])];
     const facts = await factsFrom({ serial: 1 }, { domainSequencers });
     expect(facts).toEqual({ serial: '1', logicalSynchronizer: global, migrationId: '4' });
   });
 
-  test('a serial of 0 is not treated as missing', async () => {
+  test('a synchronizer serial of 0 is not treated as missing', async () => {
     const domainSequencers = [domain(global, [4, 0]), domain('next::1220ef', [5, 1])];
     expect(await factsFrom({ serial: 0 }, { domainSequencers })).toEqual({
       serial: '0',
@@ -43,7 +43,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('reports the synchronizer of a network that uses serials instead of a migration id', async () => {
+  test('the Scan query reports the synchronizer of a network that uses serials instead of a migration id', async () => {
     const domainSequencers = [domain(global, [-1, 2], [-1, 2], [-1, 1])];
     expect(await factsFrom({ serial: 2 }, { domainSequencers })).toEqual({
       serial: '2',
@@ -92,12 +92,12 @@ describe('describeSynchronizerChange', () => {
     'participant.server': '15.18',
   });
 
-  test('reports an upgrade with the old and new serials', () => {
+  test('a synchronizer upgrade is reported with the old and new serials', () => {
     expect(describeSynchronizerChange(set('1'), now)).toContain('serial 1, now 2');
     expect(describeSynchronizerChange(set('2'), now)).toBeUndefined();
   });
 
-  test('reports a different network', () => {
+  test('a change to a different network is reported', () => {
     expect(describeSynchronizerChange(set('2', 'other::1220cd'), now)).toContain('another network');
   });
 
@@ -105,7 +105,7 @@ describe('describeSynchronizerChange', () => {
     ['the backup does not tell', {}, now],
     ['the backup could not be told', set('unavailable: Scan answered 503'), now],
     ['Scan does not answer', set('1'), { ...now, serial: 'unavailable: HostUnreachable' }],
-  ])('reports no change if %s', (_, facts, scan) => {
+  ])('no synchronizer change is reported if %s', (_, facts, scan) => {
     expect(describeSynchronizerChange(facts, scan)).toBeUndefined();
   });
 });

@@ -39,7 +39,7 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
   });
 
 describe('a Splice validator’s backup', () => {
-  test('an app ahead of its participant by one is a violation, with both numbers', () => {
+  test('an app that is one offset ahead of its participant is a violation, with both numbers', () => {
     const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
     const text = 'validator-app (ingested-offset 66) is 1 ahead of participant (ledger-end 65)';
@@ -58,7 +58,7 @@ describe('a Splice validator’s backup', () => {
     );
   });
 
-  test('verifies exactly when no offset of the newest migration is past the ledger end', () => {
+  test('a validator’s backup verifies exactly when no offset of the newest migration is past the ledger end', () => {
     const offset = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
     const stores = fc.array(fc.tuple(fc.nat(2), offset), { minLength: 1, maxLength: 6 });
     fc.assert(
@@ -84,7 +84,7 @@ describe('a validator’s app', () => {
   const readWith = (...offsets: readonly (readonly [string, string | null])[]) =>
     splice.positions.read('validator-app', buildAppFacts(...offsets));
 
-  test('a validator without data yet is unknown', () => {
+  test('the position of a validator without data is unknown', () => {
     const nothing = { status: 'unknown', reason: expect.stringContaining('has no data yet') };
     expect(readWith()).toMatchObject(nothing);
     expect(readWith(['4', null])).toMatchObject(nothing);
@@ -92,7 +92,7 @@ describe('a validator’s app', () => {
   });
 
   test.each(['42', `0x${'0'.repeat(16)}`, formatStoreOffset(10n).toUpperCase(), `${formatStoreOffset(1n)}0`, ''])(
-    'a validator that writes an offset as %j is unknown',
+    'the position of a validator that writes an offset as %j is unknown',
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 

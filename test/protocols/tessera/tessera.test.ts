@@ -12,7 +12,7 @@ const read = (facts: object) => tessera.positions.read('tessera', { ...sound, ..
 behavesLikeAProtocol(tessera, { tessera: sound });
 
 describe('a database that the config calls Tessera’s', () => {
-  test('is refused where it has none of its tables', () => {
+  test('a database without any Tessera table is refused', () => {
     const none = { ...buildLedgerFacts('12'), encrypted_transaction: [], encrypted_raw_transaction: [] };
     expect(read(none)).toMatchObject({
       status: 'refused',
@@ -20,7 +20,7 @@ describe('a database that the config calls Tessera’s', () => {
     });
   });
 
-  test('is uncertain if it has no payloads, since it may be another Tessera’s', () => {
+  test('a Tessera database without payloads is uncertain, since it may be another Tessera’s', () => {
     for (const answer of [buildRows(), buildRows({ timestamp: null })]) {
       expect(read({ encrypted_transaction: answer })).toMatchObject({
         status: 'unknown',

@@ -247,17 +247,17 @@ export const STORIES: readonly Story[] = [
   },
   { name: 'a restored Raft node joins its running cluster', spec: RAFT, play: loseOneNode },
   {
-    name: 'validators that a contract names drill and restore',
+    name: 'a chain whose validators a contract names passes a restore test, and is restored',
     spec: { ...QBFT, validators: [0, 1], contract: 'genesis' },
     play: changeValidators(true),
   },
   {
-    name: 'validators that a contract names from a transition on drill and restore',
+    name: 'a chain whose validators a contract names from a transition on passes a restore test, and is restored',
     spec: { ...QBFT, validators: [0, 1], contract: 'transition' },
     play: changeValidators(true),
   },
   {
-    name: 'validators that a transition sets drill and restore',
+    name: 'a chain whose validators a transition sets passes a restore test, and is restored',
     spec: { ...QBFT, validators: [0, 1], laterValidators: [0, 2] },
     play: changeValidators(false),
   },

@@ -110,7 +110,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       return installNode();
     });
 
-    test('the node does not run on the state before its last commit, and `check` brings it forward', async () => {
+    test('after a power cut, the node does not run on the state before its last commit, and `check` repairs it', async () => {
       expect(await pay(old)).toBe(true);
       await network.cutPower(old);
       await expect(start('old')).rejects.toThrow('ledgerhold lightning check');
@@ -118,7 +118,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('old', 2);
     });
 
-    test('a node that spooled starts only with its replica and its spool, and then has its last state', async () => {
+    test('a node that buffered changes starts only with its replica and its spool, and then has its last state', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await operator.killReplica();
@@ -238,7 +238,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(await operator.query('new', 'status')).toMatchObject({ code: 'IN_STEP', nodeId: old.id });
     });
 
-    test('a payment while lightningd stops is restored: a close while the peer is away costs no penalty', async () => {
+    test('a payment made while lightningd stops is restored, so closing the channel costs no penalty', async () => {
       await payWhileStopping('command');
       await pollUntilDefined(
         async () => (await operator.query('old', 'status'))['connected'] === false || undefined,

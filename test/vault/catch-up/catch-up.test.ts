@@ -118,25 +118,28 @@ describe('catching up a vault that was rolled back', () => {
     },
   );
 
-  test.each([false, true])('keeps the backups that restores are reading (the copy has holds: %s)', async (hasHolds) => {
-    const { vault, second } = await createOlderVault();
-    await backUp(vault, [4, 5, 6]);
-    const hold = (place: Vault, seq: number, until: number) =>
-      placeRetentionHold({ node: 'toy-1', seq, by: 'a restore', until: day(until) }, { vault: place, clock });
-    if (hasHolds) await hold(second, 3, 19);
-    // Those of days 1, 4 and 5. The last one is released again.
-    for (const seq of [1, 2, 3]) await hold(vault, seq, 21);
-    await hold(vault, 3, 19);
-    await catchUp(vault, second);
-    await keepLast(vault, 1);
-    const sets = await Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'));
-    const kept = sets.filter(({ tombstone }) => tombstone === undefined).map(({ manifest }) => manifest.value.seq);
-    // A hold that was not set aside also protects the copy's backup with its number, until it ends.
-    expect(kept).toEqual(hasHolds ? [1, 4, 6] : [1, 2, 4, 6]);
-    await expectBothSound(vault, second);
-  });
+  test.each([false, true])(
+    'catch-up keeps the backups that restores are reading (the copy has holds: %s)',
+    async (hasHolds) => {
+      const { vault, second } = await createOlderVault();
+      await backUp(vault, [4, 5, 6]);
+      const hold = (place: Vault, seq: number, until: number) =>
+        placeRetentionHold({ node: 'toy-1', seq, by: 'a restore', until: day(until) }, { vault: place, clock });
+      if (hasHolds) await hold(second, 3, 19);
+      // Those of days 1, 4 and 5. The last one is released again.
+      for (const seq of [1, 2, 3]) await hold(vault, seq, 21);
+      await hold(vault, 3, 19);
+      await catchUp(vault, second);
+      await keepLast(vault, 1);
+      const sets = await Array.fromAsync(readAllSetsOrThrow(vault, 'toy-1'));
+      const kept = sets.filter(({ tombstone }) => tombstone === undefined).map(({ manifest }) => manifest.value.seq);
+      // A hold that was not set aside also protects the copy's backup with its number, until it ends.
+      expect(kept).toEqual(hasHolds ? [1, 4, 6] : [1, 2, 4, 6]);
+      await expectBothSound(vault, second);
+    },
+  );
 
-  test('keeps its own backup in a separate vault if the copy has one for the same time', async () => {
+  test('catch-up keeps its own backup in a separate vault if the copy has one for the same time', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [3.5, 4]);
     const { fork, own } = await catchUp(vault, second);
@@ -148,7 +151,7 @@ describe('catching up a vault that was rolled back', () => {
     await expectBothSound(vault, second);
   });
 
-  test('catches up after backups have expired in both vaults', async () => {
+  test('catch-up works after backups have expired in both vaults', async () => {
     const { vault, second } = await createOlderVault();
     await keepLast(second, 1);
     await backUp(vault, [4, 5, 6]);
@@ -164,7 +167,7 @@ describe('catching up a vault that was rolled back', () => {
     ['follows the copy’s', [4], 2, 'toy-1/4'],
     ['has expired', [4, 5], 1, undefined],
     ['stays in the fork', [3.5], 2, undefined],
-  ])('keeps the record of a restore from its own backup that %s', async (_, own, kept, set) => {
+  ])('catch-up keeps the record of a restore from its own backup that %s', async (_, own, kept, set) => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, own);
     const at = toInstant(day(6));
@@ -203,14 +206,17 @@ describe('catching up a vault that was rolled back', () => {
       return { vault, second };
     }
 
-    test.each([false, true])('replaces the backup’s leftover files there (expired: %s)', async (isExpired) => {
-      const { vault, second } = await createInterruptedCopy({ isExpired });
-      await copyMissingVaultObjects(vault, second, { janitor: second });
-      expect(await verify(second)).toMatchObject({ status: 'proven', sets: [{}, { expired: false }] });
-      expect((await plan(new MemoryVault(), second))?.damage).toEqual([]);
-    });
+    test.each([false, true])(
+      'catch-up replaces a lost backup’s leftover files in the second vault (expired: %s)',
+      async (isExpired) => {
+        const { vault, second } = await createInterruptedCopy({ isExpired });
+        await copyMissingVaultObjects(vault, second, { janitor: second });
+        expect(await verify(second)).toMatchObject({ status: 'proven', sets: [{}, { expired: false }] });
+        expect((await plan(new MemoryVault(), second))?.damage).toEqual([]);
+      },
+    );
 
-    test('reports these files if it may not remove them', async () => {
+    test('catch-up reports a lost backup’s leftover files if it may not remove them', async () => {
       const { vault, second } = await createInterruptedCopy();
       await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'CopyDamaged' });
     });
@@ -237,7 +243,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 2 }]);
   });
 
-  test('finishes a catch-up that was interrupted at any write', async () => {
+  test('a catch-up that was interrupted at any write can be finished', async () => {
     const { vault: forked, second } = await createOlderVault();
     await backUp(forked, [3.5, 4]);
     for (let allowed = 0, isDone = false; !isDone; allowed += 3) {
@@ -254,7 +260,7 @@ describe('catching up a vault that was rolled back', () => {
     }
   });
 
-  test('refuses retention until an interrupted catch-up has finished', async () => {
+  test('retention is refused until an interrupted catch-up has finished', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const planned = await plan(vault, second);
@@ -264,7 +270,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('does not return to the branch that it abandoned', async () => {
+  test('catch-up does not return to a history that it has abandoned', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);
@@ -272,13 +278,13 @@ describe('catching up a vault that was rolled back', () => {
     await expect(plan(vault, onOldBranch)).rejects.toMatchObject({ name: 'CopyOnOldBranch' });
   });
 
-  test('copies nothing that an unknown key has signed', async () => {
+  test('catch-up copies nothing that an unknown key has signed', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], healthy, generateKeys());
     await expect(plan(vault, second)).rejects.toThrow('an unknown key');
   });
 
-  test('finds a changed file in the copy before it changes anything', async () => {
+  test('catch-up finds a changed file in the copy before it changes anything', async () => {
     const { vault, second } = await createOlderVault();
     const key = [...second.objects.keys()].findLast((each) => each.endsWith('.bin')) ?? '';
     second.objects.set(key, Buffer.alloc(second.objects.get(key)?.length ?? 0));
@@ -287,7 +293,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('a chain takes the copy’s runs, and keeps the blocks that only it has', async () => {
+  test('catching up a chain takes the second vault’s runs, and keeps the blocks that only the first has', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

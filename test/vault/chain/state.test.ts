@@ -94,7 +94,7 @@ test.each([
   expect(await readChainState(vault, node)).toEqual(whole);
 });
 
-test('a summary that another key has signed is ignored', async () => {
+test('a chain summary that another key has signed is ignored', async () => {
   const vault = small.copy();
   const key = findKey(vault, /summary-\w+\.json$/);
   const summary = JSON.parse(Buffer.from(vault.objects.get(key) ?? []).toString());
@@ -116,7 +116,7 @@ test.each<[string, (vault: CountingVault) => unknown, new (...args: never[]) => 
     },
     HistoryDamaged,
   ],
-])('a summary does not hide that %s', async (_, spoil, error) => {
+])('a chain summary does not hide that %s', async (_, spoil, error) => {
   const vault = small.copy();
   await spoil(vault);
   await expect(readChainState(vault, node)).rejects.toThrow(error);

@@ -63,12 +63,12 @@ describe('whether a node can be restored', () => {
     expect(await answer(vault, hour(limit + 1))).toMatchObject({ restorable: 'no' });
   });
 
-  test('an unknown result needs attention, even without a finding', () => {
+  test('an unknown restorability result needs attention, even without a finding', () => {
     const recovery = [{ node: name, restorable: 'unknown' as const, maxLossSeconds: HOUR }];
     expect(toAssessment({ now: hour(0), results: [], skipped: [], recovery }).needsAttention).toBe(true);
   });
 
-  test('skips a backup with a file in an archive class', async () => {
+  test('a backup with a file in an archive storage class does not count as restorable', async () => {
     const stored = await createVault(0, 1);
     async function* list(prefix: string, after?: string) {
       for await (const each of stored.list(prefix, after))
@@ -92,7 +92,7 @@ describe('whether a node can be restored', () => {
     expect(await answer(vault, hour(2))).toMatchObject({ ...older, restorable: 'yes' });
   });
 
-  test('raises an alarm for a missing restore test only if tests are configured and overdue', async () => {
+  test('a missing restore test raises an alarm only if tests are configured and overdue', async () => {
     const vault = await createVault(100);
     const tests = { testEverySeconds: 24 * HOUR };
     expect((await answer(vault, hour(100))).alarms).toEqual([]);

@@ -53,7 +53,7 @@ async function rejection(work: Promise<unknown>): Promise<unknown> {
 }
 
 describe('a copy of a vault', () => {
-  test('a copy is complete after one run, and verifies like its source', async () => {
+  test('a vault’s copy is complete after one run, and verifies like its source', async () => {
     const from = await vaultOf(3);
     const to = new MemoryVault();
     const copied: string[] = [];
@@ -66,7 +66,7 @@ describe('a copy of a vault', () => {
     expect(await copyMissingVaultObjects(from, to)).toEqual({ objects: 0, bytes: 0 });
   });
 
-  test('gets new files, and those that it has lost', async () => {
+  test('a vault’s copy gets new files, and those that it has lost', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);
@@ -76,7 +76,7 @@ describe('a copy of a vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('skips files that no manifest cites, such as those of a running backup', async () => {
+  test('copying a vault skips files that no manifest cites, such as those of a running backup', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const steps = createToySteps({ vault: from, keys }, buildToyRun('under-way', { reason: 'manual' }));
@@ -106,7 +106,7 @@ describe('a copy of a vault', () => {
     expect(early.objects).toEqual(from.objects);
   });
 
-  test('is not disturbed by retention that works at the same time', async () => {
+  test('copying a vault is not disturbed by retention that works at the same time', async () => {
     const from = await vaultOf(3);
     const to = new MemoryVault();
     let objects = 0;
@@ -152,14 +152,14 @@ describe('a copy of a vault', () => {
     );
   });
 
-  test('may be made twice at the same moment', async () => {
+  test('two simultaneous copies of a vault do not disturb each other', async () => {
     const from = await vaultOf(2);
     const to = new MemoryVault();
     await Promise.all([copyMissingVaultObjects(from, to), copyMissingVaultObjects(from, to)]);
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('delegates the copy of large objects, and still reports damage', async () => {
+  test('copying a vault delegates the copy of large objects, and still reports damage', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const asked: string[] = [];
@@ -234,7 +234,7 @@ describe('damage in the first vault', () => {
 });
 
 describe('two vaults', () => {
-  test('with other histories of a node are never mixed', async () => {
+  test('two vaults with different histories of a node are never mixed', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
     await runToyBackup({ vault: other, keys: generateKeys() }, 'another-history', { reason: 'manual' });
@@ -291,7 +291,7 @@ describe('damage in the second vault', () => {
     return { from, to, key, error: { name: 'CopyDamaged', message: expect.stringContaining(key) } };
   }
 
-  test('is repaired once the file is removed', async () => {
+  test('a damaged file in the second vault is copied again once it is removed', async () => {
     const { from, to, key, error } = await copyAndFlip();
     to.objects.delete(key);
     expect(await inspectSecondVault(from, to, 'toy-1')).toMatchObject({ state: 'damaged', error });
@@ -299,7 +299,7 @@ describe('damage in the second vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('is found at once in a file that was written to after its copy, and stops no new backup', async () => {
+  test('a file that was modified in the second vault is found at once, and stops no new backup', async () => {
     const { from, to, key, error } = await copyAndFlip();
     const touch = (object: StoredObject) => (object.key === key ? { ...object, modifiedAt: new Date(9e12) } : object);
     const touched: MemoryVault = Object.assign(Object.create(to), {
@@ -314,7 +314,7 @@ describe('damage in the second vault', () => {
     expect((await proof(to)).heads).toMatchObject([{ seq: 3 }]);
   });
 
-  test('a damaged newest manifest is not mistaken for another branch', async () => {
+  test('a damaged newest manifest is not mistaken for a diverged history', async () => {
     const { from, to } = await copyAndFlip();
     flip(to, 'sets/toy-1/manifests/00000002.json');
     await expect(copyMissingVaultObjects(from, to)).rejects.toMatchObject({ name: 'CopyDamaged' });
@@ -350,7 +350,7 @@ describe('the cost of a copy', () => {
     return { from, to };
   }
 
-  test('the number of requests does not grow with expired backups', async () => {
+  test('the number of requests for copying a vault does not grow with expired backups', async () => {
     const [few, many] = await Promise.all([copyWithOneKept(2), copyWithOneKept(19)]);
     expect(await countRequests(many.from, many.to)).toBe(await countRequests(few.from, few.to));
   });

@@ -20,7 +20,7 @@ describe('a fault in one chain, member or registration', () => {
     'chain/consortium/records/slot-2-block-1-1.rlp.json',
     'chain/consortium/slot-2-block-1-1.rlp',
     'chain/consortium/runs/slot-2/1/agreement.json',
-  ])('keeps no other chain from being delivered: %s is missing', async (key) => {
+  ])('other chains are still delivered if %s is missing', async (key) => {
     const { vault, history, second, join, run, held, shared, act } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await history.seal(bytes('b'));
@@ -146,7 +146,7 @@ describe('a fault in one chain, member or registration', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('invited');
   });
 
-  test('a delivery that started before a re-registration does not make files be delivered again', async () => {
+  test('a delivery that started before a re-registration causes no file to be delivered twice', async () => {
     const { vault, history, join, run, registry, openDestination } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -163,7 +163,7 @@ describe('a fault in one chain, member or registration', () => {
 });
 
 describe('what is delivered', () => {
-  test('a manifest that cites private files does not deliver them', async () => {
+  test('private files are not delivered, even if a manifest cites them', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');

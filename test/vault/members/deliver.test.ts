@@ -10,7 +10,7 @@ import { VirtualTime } from '../../support/virtual-time.ts';
 const bytes = (text: string) => Buffer.from(text);
 
 describe('delivery to members', () => {
-  test('gives every member the same files, and a second delivery has nothing to do', async () => {
+  test('delivery gives every member the same files, and a second delivery has nothing to do', async () => {
     const { vault, history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
@@ -21,7 +21,7 @@ describe('delivery to members', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('delivers a manifest after everything that it cites, and manifests in order', async () => {
+  test('a manifest is delivered after everything that it cites, and manifests arrive in order', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a');
@@ -41,7 +41,7 @@ describe('delivery to members', () => {
     }
   });
 
-  test('sends the files of several manifests at once, and the manifests still in order', async () => {
+  test('delivery sends the files of several manifests at once, and the manifests still in order', async () => {
     const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -65,7 +65,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('delivers a manifest once all its files have arrived, without waiting for later ones', async () => {
+  test('a manifest is delivered once all its files have arrived, without waiting for later ones', async () => {
     const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -80,7 +80,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('delivers 10,000 files with a manifest each within an hour, at 0.5 s per copy and 0.05 s per other call', async () => {
+  test('10,000 files with a manifest each are delivered within an hour, at 0.5 s per copy and 0.05 s per other call', async () => {
     const { history, join, storeOf, vault, registry } = createDeliveryFixture();
     for (let n = 0; n < 100; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -235,7 +235,7 @@ describe('delivery to members', () => {
     expect(receiptKeys.sort()).toEqual(shared());
   });
 
-  test('delivers in bounded batches, each with a receipt chained to the previous one', async () => {
+  test('files are delivered in bounded batches, each with a receipt chained to the previous one', async () => {
     const { history, join, run, held, shared, receipts } = createDeliveryFixture();
     await history.seal(...Array.from({ length: 20 }, (_, n) => bytes(String(n))));
     await join('bank-a');

@@ -69,7 +69,7 @@ async function taken(units: AsyncIterable<DeliveryUnit>, meanwhile = async (_seq
 }
 
 describe('the manifests after a cursor', () => {
-  test('up to eight are read ahead while earlier ones are delivered', async () => {
+  test('up to eight manifests are read ahead while earlier ones are delivered', async () => {
     const { units, furthest } = await chainOf(30);
     const given = units();
     for (let seq = 1; seq <= 20; seq++) {
@@ -79,7 +79,7 @@ describe('the manifests after a cursor', () => {
     }
   });
 
-  test('are yielded in order, however slowly earlier ones are read', async () => {
+  test('manifests are yielded in order, however slowly earlier ones are read', async () => {
     const { units, hooks } = await chainOf(20);
     hooks.before = async (key) => {
       const seq = parseKeyNumber(key);
@@ -88,7 +88,7 @@ describe('the manifests after a cursor', () => {
     expect(await taken(units())).toEqual({ seqs: Array.from({ length: 20 }, (_, n) => n + 1) });
   });
 
-  test('use at most sixteen concurrent reads, however much they cite', async () => {
+  test('reading manifests uses at most sixteen concurrent reads, however much they cite', async () => {
     const { units, atOnce, hooks } = await chainOf(6, 40);
     hooks.before = settle;
     expect((await taken(units())).seqs).toHaveLength(6);
@@ -112,7 +112,7 @@ describe('the manifests after a cursor', () => {
     ['its signature is missing', (key: string) => key.startsWith(manifestKey(6).replace('.json', '-'))],
     ['its record is missing', (key: string) => key.includes('records/slot-6-')],
     ['its agreement is missing', (key: string) => key.includes('runs/slot-6/')],
-  ])('stop with a damage error where %s, and no later one is yielded', async (_, isLost) => {
+  ])('reading manifests stops with a damage error where %s, and no later one is yielded', async (_, isLost) => {
     const { units, memory } = await chainOf(12);
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());
@@ -121,7 +121,7 @@ describe('the manifests after a cursor', () => {
     expect(String(error)).toMatch(/00000006|slot-6/);
   });
 
-  test('stop with a damage error at a manifest from another history', async () => {
+  test('reading manifests stops with a damage error at one from another history', async () => {
     const { units, memory } = await chainOf(8);
     const other = await chainOf(0);
     const history = new ToyHistory(other.memory);
@@ -147,7 +147,7 @@ describe('the manifests after a cursor', () => {
     await expect(given.next()).rejects.toThrow(VaultUnavailable);
   });
 
-  test('include backups that finished after the first request', async () => {
+  test('the manifests to deliver include backups that finished after the first request', async () => {
     const { units, seal } = await chainOf(4);
     const meanwhile = async (seq: number) => {
       await settle();
@@ -165,7 +165,7 @@ describe('the manifests after a cursor', () => {
     expect(await taken(units(), meanwhile)).toEqual({ seqs: [1, 2, 3, 4, 5, 6, 7, 8] });
   });
 
-  test('include a backup that finished between two reads', async () => {
+  test('the manifests to deliver include a backup that finished between two reads', async () => {
     const { units, hooks, seal } = await chainOf(4);
     let sealing: Promise<void> | undefined;
     hooks.before = async (key) => {
@@ -174,7 +174,7 @@ describe('the manifests after a cursor', () => {
     expect(await taken(units(), () => settle().then(settle))).toEqual({ seqs: [1, 2, 3, 4, 5, 6] });
   });
 
-  test('reading stops when the consumer does', async () => {
+  test('reading manifests stops when the consumer does', async () => {
     const { units, hooks, calls } = await chainOf(20, 40);
     for await (const { cursor } of units()) {
       if (cursor.seq === 1) hooks.before = settle;

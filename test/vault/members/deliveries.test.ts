@@ -168,7 +168,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
 });
 
 describe('two deliveries at once', () => {
-  test('count every object once, and each is listed by one receipt', async () => {
+  test('two concurrent deliveries count every object once, and list each in one receipt', async () => {
     const { history, join, run, shared, held, receipts, storeOf } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(Buffer.from(`${n} a`), Buffer.from(`${n} b`));
     await join('bank-a');

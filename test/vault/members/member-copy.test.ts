@@ -44,7 +44,7 @@ test('a member with only the earlier public key accepts its successor, with a no
 });
 
 describe('a member’s copy', () => {
-  test('verifies byte for byte, without mentioning node backups or leases', async () => {
+  test('a member’s copy verifies byte for byte, without mentioning node backups or leases', async () => {
     const vault = await createMemberCopy(fixture.vault);
     expect([...vault.objects.keys()].filter((key) => /^(sets|leases)\//.test(key))).toEqual([]);
     const files = [...vault.objects].filter(([key]) => key.endsWith('.rlp'));
@@ -53,7 +53,7 @@ describe('a member’s copy', () => {
     expect(report).toMatchObject({ status: 'proven', codes: [], chains: [{ files: files.length, bytes }] });
   });
 
-  test('verifies during a delivery, with a note on files that still await their manifest', async () => {
+  test('a member’s copy verifies during a delivery, with a note on files that still await their manifest', async () => {
     const { status, codes, heads, all } = await prove(await createMemberCopy(fixture.vault, 2));
     expect([status, codes]).toEqual(['proven', ['OBJECT_UNCITED']]);
     expect(heads).toMatchObject([{ seq: 2 }]);
@@ -65,7 +65,7 @@ describe('a member’s copy', () => {
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });
 
-  test('is found from the folder or bucket that contains it', async () => {
+  test('a member’s copy is found from the folder or bucket that contains it', async () => {
     const share = await createMemberCopy(fixture.vault);
     const bucket = new MemoryVault();
     for (const [key, bytes] of share.objects) await bucket.putOnce(`ledgerhold/lab/bank-a/${key}`, bytes);
@@ -88,7 +88,7 @@ describe('a member’s copy', () => {
     expect(all[0]?.text).toContain(`1 object outside the layout of a vault (${key})`);
   });
 
-  test('any missing object or flipped bit is found', async () => {
+  test('any missing object or flipped bit in a member’s copy is found', async () => {
     const whole = await createMemberCopy(fixture.vault);
     for (const [key, bytes] of whole.objects) {
       const gone = await createMemberCopy(fixture.vault);
@@ -104,7 +104,7 @@ describe('a member’s copy', () => {
     }
   });
 
-  test('is refused under another key', async () => {
+  test('a member’s copy fails verification with another public key', async () => {
     const report = await prove(await createMemberCopy(fixture.vault), { publicKeys: [generateKeys().publicKey] });
     expect([report.status, new Set(report.codes)]).toEqual(['violated', new Set(['SIGNER_UNTRUSTED'])]);
   });

@@ -5,7 +5,7 @@ import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts
 const bytes = (text: string) => Buffer.from(text);
 
 describe('the registry of members', () => {
-  test('keeps every version with its author and time, and loses neither of two concurrent changes', async () => {
+  test('the member registry keeps every version with its author and time, and loses no concurrent change', async () => {
     const { vault, register, registry } = createDeliveryFixture();
     await register('bank-a');
     await Promise.all([
@@ -22,7 +22,7 @@ describe('the registry of members', () => {
   });
 
   test.each(['edited', 'moved', 'truncated'])(
-    'a version that was %s is reported, and nothing is delivered to that member',
+    'a registry version that was %s is reported, and nothing is delivered to that member',
     async (how) => {
       const { vault, join, run, history, held, shared } = createDeliveryFixture();
       await history.seal(bytes('a'));

@@ -30,7 +30,7 @@ describe('a destination that another vault has filled', () => {
     store.put = async (item, ...rest) => (store.objects.has(item.key) ? { outcome: 'there' } : put(item, ...rest));
   };
 
-  test('never gets a file, and is reported, if we may read it', async () => {
+  test('a readable destination that another vault has filled gets no file, and is reported', async () => {
     const { before, now } = await deployedAgain();
     now.storeOf('bank-a').grantsReads = true;
     asBucket(now.storeOf('bank-a'));
@@ -44,7 +44,7 @@ describe('a destination that another vault has filled', () => {
     }
   });
 
-  test('never gets a file if we may not read it', async () => {
+  test('an unreadable destination that another vault has filled gets no file', async () => {
     const { before, now } = await deployedAgain();
     const store = now.storeOf('bank-a');
     asBucket(store);
@@ -62,7 +62,7 @@ describe('a destination that another vault has filled', () => {
     expect(await now.run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
   });
 
-  test('a member that moves to such a destination is suspended', async () => {
+  test('a member that moves to a destination filled by another vault is suspended', async () => {
     const { before, now } = await deployedAgain();
     const store = now.storeOf('bank-a');
     const there = [...store.objects];
@@ -78,7 +78,7 @@ describe('a destination that another vault has filled', () => {
     expect(now.held('bank-a')).toEqual(before.held('bank-a'));
   });
 
-  test('does not keep other members from their files', async () => {
+  test('a destination filled by another vault does not block deliveries to other members', async () => {
     const { now } = await deployedAgain();
     asBucket(now.storeOf('bank-a'));
     now.storeOf('bank-a').grantsReads = true;
@@ -87,7 +87,7 @@ describe('a destination that another vault has filled', () => {
     expect(now.held('bank-b')).toEqual(now.shared());
   });
 
-  test('is recognized as ours after a first delivery that ended before its receipt', async () => {
+  test('a destination is recognized as ours after a first delivery that ended before its receipt', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -99,7 +99,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('is recognized as ours by a receipt of an earlier registration, as the first release wrote them', async () => {
+  test('a destination is recognized as ours by a receipt of an earlier registration, as the first release wrote them', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -111,7 +111,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('`verify` reports it if a vault of the first release has continued there', async () => {
+  test('`verify` reports a destination in which a first-release vault has continued another vault’s history', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -195,14 +195,14 @@ describe('a copy that is newer than the vault', () => {
     expect(now.held('bank-b').filter((key) => key.startsWith('chain/'))).toEqual([]);
   });
 
-  test('is detected without a delivery, even before the vault’s first own run', async () => {
+  test('a member’s copy that is newer than the vault is detected without a delivery, even before the first run', async () => {
     const { now, store } = await setBack('everything');
     const member = (await readMember(now.vault, 'bank-a'))?.value as Member;
     const found = await findRunsOnlyAtMember(now.vault, member, store, AbortSignal.any([]));
     expect(found?.message).toContain(getChainManifestKey('consortium', 6));
   });
 
-  test('gets nothing if a key has signed it that the vault does not know yet', async () => {
+  test('a member whose newer copy is signed by a key that the vault does not know yet gets nothing', async () => {
     const { now, written } = await setBack('the history', true);
     await now.history.seal(Buffer.from('other'));
     expect(await now.run()).toMatchObject({ 'bank-a': { fault: { name: 'OTHER_HISTORY' } } });

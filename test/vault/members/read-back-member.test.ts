@@ -44,7 +44,7 @@ async function readable(files = 6) {
 }
 
 describe('reading back delivered files', () => {
-  test('reads each object once a week, in daily shares, at most once a day', async () => {
+  test('a member’s objects are each re-read once a week, in daily shares, at most once a day', async () => {
     const { store, week, held, readBack, later } = await readable();
     const ends = await week();
     expect([...store.keysRead].sort()).toEqual(held('bank-a'));
@@ -59,7 +59,7 @@ describe('reading back delivered files', () => {
     expect(store.keysRead.length).toBe(held('bank-a').length + (ends[0]?.objects ?? NaN));
   });
 
-  test('reads a limited number of bytes per run, and continues where the last one ended', async () => {
+  test('re-reading covers a limited number of bytes per run, and continues where the last one ended', async () => {
     const { store, readBack, later, held, newest } = await readable(12);
     let most = 0;
     for (let turn = 0; turn < READ_BACK_DAYS * 24; turn++) {
@@ -71,7 +71,7 @@ describe('reading back delivered files', () => {
     expect(await newest()).toMatchObject({ whole: true, fault: null, unread: 0 });
   });
 
-  test('skips and reports files larger than one run may read', async () => {
+  test('re-reading skips and reports files larger than one run may read', async () => {
     const { store, history, run, readBack, later, held, newest } = await readable();
     await history.seal(Buffer.alloc(100_000));
     await run();
@@ -84,7 +84,7 @@ describe('reading back delivered files', () => {
     expect(store.keysRead).toHaveLength(held('bank-a').length - 1);
   });
 
-  test('a missed week is caught up only once', async () => {
+  test('a missed week of re-reading is caught up only once', async () => {
     const { store, readBack, later, held } = await readable();
     await readBack('bank-a');
     later(30 * DAY);
@@ -150,7 +150,7 @@ describe('reading back delivered files', () => {
     expect(store.objects.has(key)).toBe(false);
   });
 
-  test('never reads without permission, and a revoked permission is no fault', async () => {
+  test('a member’s files are never re-read without permission, and a revoked permission is not a fault', async () => {
     const { store, readBack, member, join, later, storeOf } = await readable();
     await join('bank-b');
     expect((await readBack('bank-b')).outcome).toBe('idle');
@@ -169,7 +169,7 @@ describe('reading back delivered files', () => {
     expect(await member()).toMatchObject({ state: 'degraded', fault: { name: MemberUnavailable.name } });
   });
 
-  test('starts over at a new destination, where earlier results do not count', async () => {
+  test('re-reading starts over at a new destination, where earlier results do not count', async () => {
     const { store, readBack, joinReadable, run, newest } = await readable();
     await readBack('bank-a');
     const before = await newest();
@@ -185,7 +185,7 @@ describe('reading back delivered files', () => {
 });
 
 describe('a read-back record', () => {
-  test('is signed, and chained to the one before', async () => {
+  test('a read-back record is signed, and chained to the one before', async () => {
     const { vault, readBack, later } = await readable();
     await readBack('bank-a');
     later(DAY);
@@ -197,7 +197,7 @@ describe('a read-back record', () => {
     }
   });
 
-  test('an edited record is refused', async () => {
+  test('an edited read-back record is refused', async () => {
     const { vault, readBack, later } = await readable();
     await readBack('bank-a');
     const key = 'proofs/bank-a/00000001.json';
@@ -212,7 +212,7 @@ describe('a read-back record', () => {
     await expect(readBack('bank-a')).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('verifies objects that existed before the delivery, each once', async () => {
+  test('re-reading verifies objects that existed before the delivery, each once', async () => {
     const { store, joinReadable, run, week, status } = await readable();
     const put = store.put.bind(store);
     // A bucket does not look: it says no more than that the key is taken.

@@ -253,7 +253,7 @@ describe('verifying deliveries to members', () => {
     expect([report.status, codes(report, 'bank-b')]).toEqual(['violated', []]);
   });
 
-  test('a missing record does not invalidate the others', async () => {
+  test('a missing delivery record does not invalidate the others', async () => {
     const vault = await changed(async (all) => {
       await signAgain<DeliveryReceipt>(all, receipt(4), ({ totals }) => ({ totals: { ...totals, files: 0 } }));
       all.delete(receipt(2));
@@ -310,7 +310,7 @@ describe('verifying deliveries to members', () => {
     ]);
   });
 
-  test('the result is unknown without a key, and fails briefly with a wrong one', async () => {
+  test('delivery verification is unknown without a key, and fails with a short message with a wrong one', async () => {
     const without = await prove(fixture.vault, { publicKeys: [] });
     expect([codes(without), without.members[0]?.status]).toEqual([['NO_PUBLIC_KEY'], 'unknown']);
     const other = await prove(fixture.vault, { publicKeys: [await createToySigner().publicKeyPem()] });
@@ -332,7 +332,7 @@ describe('verifying deliveries to members', () => {
     expect((await prove(vault)).findings.map(({ code }) => code)).toContain('KEY_MISSING');
   });
 
-  test('verifies while deliveries continue', async () => {
+  test('deliveries verify even while more are in progress', async () => {
     const { vault, history, second, run } = await filled();
     let growing: Promise<unknown> | undefined;
     const grow = async () => {
@@ -353,7 +353,7 @@ describe('verifying deliveries to members', () => {
     }
   });
 
-  test('is not checked in a member’s copy, or when single backups are verified', async () => {
+  test('deliveries are not checked in a member’s copy, or when single backups are verified', async () => {
     const share = await changed((all) => {
       for (const key of all.keys()) if (!/^(chain|keys)\/|^format/.test(key)) all.delete(key);
     });

@@ -98,12 +98,12 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
   ];
 
 describe('the registry of members', () => {
-  test('an unchanged registry verifies', async () => {
+  test('an unchanged member registry verifies', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.status]).toEqual([[], 'proven']);
   });
 
-  test.each(WRONG)('shows %s', async (_, change, code, about) => {
+  test.each(WRONG)('verifying the member registry reports %s', async (_, change, code, about) => {
     const report = await prove(await changed(change));
     expect(report.status).toBe('violated');
     expect(getFindings(report)).toContainEqual([code, about]);

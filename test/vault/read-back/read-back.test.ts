@@ -60,7 +60,7 @@ describe('re-reading stored backups', () => {
     expect(getReadAt(await load(), { seq: 1 }, 'second')).toEqual(day(6));
   });
 
-  test('a small budget reads one backup a day, newest first, even with several processes', async () => {
+  test('a small re-reading budget covers one backup a day, newest first, even with several processes', async () => {
     const { read, load } = await createBackups();
     for (const on of [1, 1, 2]) await read(on, { second: undefined }, { bytesPerDay: 1 });
     const evidence = await load();

@@ -46,7 +46,7 @@ async function expire({ vault, keys, registry }: ReportFixture, count: number): 
 }
 
 describe('a report as a whole', () => {
-  test('a good day’s report is met, and each row cites a manifest by its digest', async () => {
+  test('the report of a good day meets all requirements, and each row cites a manifest by its digest', async () => {
     const fixture = await createGoodDay();
     const report = Report.parse(await fixture.report({ policy: WITH_CHAIN }));
     expect(report.result).toBe('met');
@@ -67,7 +67,7 @@ describe('a report as a whole', () => {
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
   });
 
-  test('is not met after any one signed document or backed-up file is cut', async () => {
+  test('a report fails its requirements after any one signed document or backed-up file is truncated', async () => {
     const fixture = await createGoodDay();
     const { objects } = fixture.vault;
     const kinds = [
@@ -94,7 +94,7 @@ describe('a report as a whole', () => {
     ['empty', undefined, undefined, 'unknown'],
     ['empty, with a config', undefined, POLICY, 'not-met'],
     ['of a newer format', '{"format":"ledgerhold/vault/2"}', POLICY, 'unknown'],
-  ])('a vault that is %s shows nothing as good', async (_, format, policy, result) => {
+  ])('the report of a vault that is %s shows nothing as good', async (_, format, policy, result) => {
     const fixture = await createReportFixture();
     if (format !== undefined) fixture.vault.objects.set('format.json', Buffer.from(format));
     const report = await fixture.report({ policy });
@@ -102,14 +102,14 @@ describe('a report as a whole', () => {
     expect(Object.values(listResults(report))).not.toContain('not-applicable');
   });
 
-  test('is not written for an unreachable vault, or that of another network', async () => {
+  test('no report is written for an unreachable vault, or that of another network', async () => {
     const fixture = await createGoodDay();
     await expect(fixture.report({ vault: createUnreachableVault() })).rejects.toThrow(VaultUnavailable);
     const policy = { ...POLICY, network: 'other' as never };
     await expect(fixture.report({ policy })).rejects.toMatchObject({ name: 'ForeignVault' });
   });
 
-  test('is unknown if backups were off and nothing else could be assessed', async () => {
+  test('a report’s result is unknown if backups were off and nothing else could be assessed', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([-5]);
     expect((await fixture.report({ policy: { ...POLICY, nodes: [{ ...SET_NODE, enabled: false }] } })).result).toBe(
@@ -131,38 +131,38 @@ describe('the RPO', () => {
     ['they stop', [0, 4, 8], 16, 10],
     ['the gap began before the period', [-10, 4, 8, 12, 16, 20], 14, 4],
     ['there is none in the period', [-1], 25, 19],
-  ])('is not met if %s', async (_, hours, worst, exceeded) => {
+  ])('the RPO is not met if %s', async (_, hours, worst, exceeded) => {
     expect(await assess(hours)).toMatchObject({
       result: 'not-met',
       figures: { worstLossSeconds: worst * 3600, exceededSeconds: exceeded * 3600, objectiveSeconds: 6 * 3600 },
     });
   });
 
-  test('does not count a damaged backup, and cites the last one before the gap', async () => {
+  test('the RPO does not count a damaged backup, and cites the last one before the gap', async () => {
     const row = await assess(EVERY_4_HOURS, ({ vault }) => vault.objects.delete('sets/toy-1/runs/at-8/1/app.bin'));
     expect(row?.details).toEqual(['2026-11-01 10:00 to 2026-11-01 12:00: exceeded, after toy-1/2']);
     expect(row?.evidence.map(({ key }) => key)).toContain('sets/toy-1/manifests/00000002.json');
   });
 
-  test('counts backups that have expired since', async () => {
+  test('the RPO counts backups that have expired since', async () => {
     expect(await assess(EVERY_4_HOURS, (fixture) => expire(fixture, 4))).toMatchObject({ result: 'met' });
   });
 
   test.each([
     ['before a late first backup', [12, 16, 20]],
     ['if a gap is filled by a backup from a wrong clock', [0, 12, 4, 8, 16, 20]],
-  ])('is unknown %s', async (_, hours) => {
+  ])('the RPO is unknown %s', async (_, hours) => {
     expect(await assess(hours)).toMatchObject({ result: 'unknown' });
   });
 
-  test('begins with the first backup if no start was asked for', async () => {
+  test('the RPO period begins with the first backup if no start date was given', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([12, 16, 20]);
     const report = await fixture.report({ skipsTimeBeforeFirstBackup: true });
     expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
   });
 
-  test('the objective comes from the manifests, not today’s config, until the vault records its end', async () => {
+  test('the RPO target comes from the manifests, not today’s config, until the vault records its end', async () => {
     const fixture = await createReportFixture();
     const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
     await fixture.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
@@ -204,7 +204,7 @@ describe('encryption and the second copy', () => {
     });
   });
 
-  test('a dump in chunks counts by its chunks, until it expires', async () => {
+  test('the report judges a chunked dump by its chunks, until it expires', async () => {
     const fixture = await createReportFixture();
     const toChunks = async (captured: Captured): Promise<Captured> => {
       const [whole] = captured.artifacts as [Artifact];
@@ -236,7 +236,7 @@ describe('encryption and the second copy', () => {
     expect(listResults(await fixture.report())).toMatchObject({ encryption: 'unknown', 'second-copy': 'not-met' });
   });
 
-  test('a snapshot counts by its key, and by the record of its copy', async () => {
+  test('a snapshot counts as encrypted by its key, and as copied by the record of its copy', async () => {
     const rds = createTwoAccounts();
     const { vault, second, keys } = rds;
     const report = async () => (await createReportFixture()).report({ vault, second, publicKeys: [keys.publicKey] });
@@ -273,7 +273,7 @@ describe('encryption and the second copy', () => {
     ['empty', { second: new MemoryVault() }, 'not-met'],
     ['not configured', { second: undefined, policy: { ...POLICY, hasSecondVault: false } }, 'not-met'],
     ['not known', { second: undefined, policy: undefined }, 'unknown'],
-  ])('a second vault that is %s is not good', async (_, changes, result) => {
+  ])('a second vault that is %s fails the report’s requirement', async (_, changes, result) => {
     expect(listResults(await (await createGoodDay()).report(changes))['second-copy']).toBe(result);
   });
 });
@@ -282,7 +282,7 @@ describe('restore tests', () => {
   test.each([
     ['none', [], undefined, 'not-met'],
     [
-      'the last failed',
+      'the last test failed',
       [
         [1, {}],
         [2, { outcome: 'failed' }],
@@ -291,7 +291,7 @@ describe('restore tests', () => {
       'not-met',
     ],
     [
-      'a failure was mended',
+      'a failure was followed by a pass',
       [
         [1, { outcome: 'failed' }],
         [2, {}],
@@ -304,14 +304,17 @@ describe('restore tests', () => {
     ['only before the period', [[-100, {}]], undefined, 'not-met'],
     ['before the period, and not due again', [[-100, {}]], 30, 'met'],
     ['before the period, and overdue', [[-100, {}]], 2, 'not-met'],
-  ] as const)('%s', async (_, tests, restoreTestDays, result) => {
-    const fixture = await createReportFixture();
-    await fixture.backUp([-101, 0]);
-    for (const [hour, changes] of tests) await fixture.testRestore(hour, changes);
-    expect(findRow(await fixture.report({ policy: { ...POLICY, restoreTestDays } }), 'restore-tests')?.result).toBe(
-      result,
-    );
-  });
+  ] as const)(
+    'the report judges the restore test requirement correctly: %s',
+    async (_, tests, restoreTestDays, result) => {
+      const fixture = await createReportFixture();
+      await fixture.backUp([-101, 0]);
+      for (const [hour, changes] of tests) await fixture.testRestore(hour, changes);
+      expect(findRow(await fixture.report({ policy: { ...POLICY, restoreTestDays } }), 'restore-tests')?.result).toBe(
+        result,
+      );
+    },
+  );
 });
 
 describe('a member in the report', () => {

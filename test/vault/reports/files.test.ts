@@ -101,7 +101,7 @@ test('the scheduled step stores each report under a new key, and reads only what
   expect(await Array.fromAsync(vault.list('reports/'))).toHaveLength(6);
 });
 
-test('HTML and very long text stay short text', async () => {
+test('HTML and very long text in a report are shown as short plain text', async () => {
   const hostile = `</style></title><script>alert(1)</script>"><img src=x>\u202e${'😀'.repeat(100_000)}`;
   const day = await createGoodDay();
   await day.testRestore(23, {

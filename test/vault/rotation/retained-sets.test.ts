@@ -5,7 +5,7 @@ import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/reta
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
-test('names the kept backups that need a KMS key, also one that newer backups no longer need', async () => {
+test('the kept backups that need a KMS key are listed, even for a key that newer backups do not need', async () => {
   const vault = new MemoryVault();
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
   for (const [n, each] of notes.entries()) await sealSetWithNotes(vault, 'toy-1', `slot-${n}`, each);

@@ -33,7 +33,7 @@ const manifestOf = async (seq: number) => {
 };
 
 describe('a backup whose identities could not be fetched', () => {
-  test('finishes with its order verified, and records why it has no identities', async () => {
+  test('a backup without its identities finishes with its order verified, and records why they are missing', async () => {
     await sealAt(1);
     const manifest = await manifestOf(1);
     expect(manifest.verdict.status).toBe('proven');
@@ -61,7 +61,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(report.sets[0]?.findings.map(({ code }) => code)).toContain('COMPONENT_MISSING');
   });
 
-  test('refers to the last backup with identities, however many lack them', async () => {
+  test('a backup without identities refers to the last one that has them, however many lack them', async () => {
     await sealAt(1, { ...healthy, ...whole });
     await sealAt(2);
     await sealAt(3);

@@ -94,7 +94,7 @@ async function withSets(...times: Date[]) {
 const deletions = (rds: FakeRds) => rds.log.filter(({ action }) => action.startsWith('Delete'));
 
 describe('retention of backups with RDS snapshots', () => {
-  test('deletes the instance and cluster snapshots that no rule keeps, and no others', async () => {
+  test('retention deletes the instance and cluster snapshots that no rule keeps, and no others', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2), at(3));
     rds.state.snapshots.set('somebody-else', [...rds.state.snapshots.values()][0] as never);
     const before = ids();
@@ -111,7 +111,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
   });
 
-  test('signs the tombstone before the first deletion, and deletes a snapshot before its reference', async () => {
+  test('retention signs the tombstone before the first deletion, and deletes a snapshot before its reference', async () => {
     const { rds, vault, plan, ports } = await withSets(at(1), at(2));
     const seen: [boolean, number][] = [];
     const references = () => [...vault.objects.keys()].filter((key) => key.endsWith('.snapshot.json')).length;
@@ -173,7 +173,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect(sets.map(({ keep }) => keep)).toEqual([true, true]);
   });
 
-  test('deletes the snapshots of a failed attempt after a day', async () => {
+  test('retention deletes the snapshots of a failed attempt after a day', async () => {
     const made = await withSets(at(1));
     const steps = snapshotSteps(made, 'broken-off', at(2));
     await steps.claim();
@@ -184,13 +184,13 @@ describe('retention of backups with RDS snapshots', () => {
     expect(made.ids()).toHaveLength(2);
   });
 
-  test('keeps a backup with snapshots where RDS is out of reach, and says why', async () => {
+  test('retention keeps a backup with snapshots where RDS is out of reach, and says why', async () => {
     const { plan } = await withSets(at(1), at(2));
     const { sets } = await plan(1, false);
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('snapshots in RDS')] });
   });
 
-  test('keeps a backup that a restore or restore test uses, until it is released or the hold expires', async () => {
+  test('retention keeps a backup that a restore or restore test uses, until it is released or the hold expires', async () => {
     const { vault, plan } = await withSets(at(1), at(2));
     const kept = async () => (await plan(1)).sets.find(({ set }) => set.seq === 1);
     const by = 'restore of toy-1';
@@ -204,7 +204,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect((await kept())?.keep).toBe(false);
   });
 
-  test('deletes nothing based on an incomplete listing', async () => {
+  test('retention deletes nothing based on an incomplete listing', async () => {
     const { rds, plan } = await withSets(at(1), at(2));
     rds.onCall(({ action }) =>
       action === 'DescribeDBClusterSnapshots' ? { code: 'AccessDenied', status: 403 } : undefined,

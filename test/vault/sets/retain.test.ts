@@ -32,7 +32,7 @@ const proof = (vault: MemoryVault) =>
   verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
 
 describe('retention of a node', () => {
-  test('expires the backups that no rule keeps, with reasons, and the vault still verifies', async () => {
+  test('retention expires the backups that no rule keeps, with reasons, and the vault still verifies', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const plan = await planRetention(question(vault, 2));
     expect(plan.sets.map(({ set, keep }) => [set.stored.id, keep])).toEqual([
@@ -51,7 +51,7 @@ describe('retention of a node', () => {
     });
   });
 
-  test('keeps a backup that a restore test started to use after the plan was made', async () => {
+  test('retention keeps a backup that a restore test started to use after the plan was made', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const plan = await planRetention(question(vault, 1));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore test', until: at(10, 0) }, ports(vault));
@@ -79,7 +79,7 @@ describe('retention of a node', () => {
     expect((await planRetention(question(vault, 1, at(30, 0)))).sets.at(-1)?.keep).toBe(false);
   });
 
-  test('expires a damaged backup on request only if a trusted newer one exists and it is not in use', async () => {
+  test('retention expires a damaged backup on request only if a trusted newer one exists and it is not in use', async () => {
     const vault = await vaultWith(at(1, 0));
     await vault.remove([...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '');
     const isKept = async () => (await planRetention({ ...question(vault, 1), inspected: new Map() })).sets.at(-1)?.keep;
@@ -91,7 +91,7 @@ describe('retention of a node', () => {
     expect(await isKept()).toBe(true);
   });
 
-  test('changes nothing when it is repeated', async () => {
+  test('running retention a second time changes nothing', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     await applyRetention(await planRetention(question(vault, 1)), ports(vault));
     const before = [...vault.objects.keys()];
@@ -105,7 +105,7 @@ describe('retention of a node', () => {
     expect([...vault.objects.keys()]).toEqual(before);
   });
 
-  test('an interrupted run continues where it stopped', async () => {
+  test('an interrupted retention run continues where it stopped', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const plan = await planRetention(question(vault, 1));
     const dying = { remove: () => Promise.reject(new Error('killed')), sweepUnfinished: async () => 0 };
@@ -116,14 +116,14 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('proven');
   });
 
-  test('keeps an intact backup that the policy keeps, even if it has a tombstone', async () => {
+  test('retention keeps an intact backup that the policy keeps, even if it has a tombstone', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const sparing = { remove: async () => false, sweepUnfinished: async () => 0 };
     await applyRetention(await planRetention(question(vault, 1)), { ...ports(vault), janitor: sparing });
     expect((await applyRetention(await planRetention(question(vault, 2)), ports(vault))).bytes).toBe(0);
   });
 
-  test('never treats damage as expiry', async () => {
+  test('retention never treats damage as expiry', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const lost = [...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '';
     await vault.remove(lost);
@@ -133,14 +133,14 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('violated');
   });
 
-  test('keeps an older intact backup when the newest one is damaged', async () => {
+  test('retention keeps an older intact backup when the newest one is damaged', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const newest = [...vault.objects.keys()].findLast((key) => key.endsWith('.bin')) ?? '';
     vault.objects.set(newest, Buffer.from('cut'));
     expect((await planRetention(question(vault, 1))).sets.every(({ keep }) => keep)).toBe(true);
   });
 
-  test('deletes nothing based on a manifest without a trusted signature', async () => {
+  test('retention deletes nothing based on a manifest without a trusted signature', async () => {
     const vault = await vaultWith(at(1, 0));
     await runToyBackup({ vault, keys: generateKeys(), now: () => at(1, 4) }, 'forged', { reason: 'manual' });
     const plan = await planRetention(question(vault, 1));
@@ -150,7 +150,7 @@ describe('retention of a node', () => {
     ]);
   });
 
-  test('continues after a lost key, and keeps what that key signed until it is trusted', async () => {
+  test('retention continues after a lost key, and keeps what that key signed until it is trusted', async () => {
     const lost = generateKeys();
     const vault = new MemoryVault();
     for (const hour of [0, 4]) await runToyBackup({ vault, keys: lost, now: () => at(1, hour) }, toSlot(at(1, hour)));
@@ -165,7 +165,7 @@ describe('retention of a node', () => {
     expect((await applyRetention(await planRetention(all), ports(vault))).expired).toEqual(['toy-1/2']);
   });
 
-  test('does not take a backup for damaged that another process expires meanwhile', async () => {
+  test('retention does not report a backup as damaged when another process expires it meanwhile', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     let other: Awaited<ReturnType<typeof planRetention>> | undefined = await planRetention(question(vault, 1));
     const list = vault.list.bind(vault);
@@ -179,13 +179,13 @@ describe('retention of a node', () => {
     expect(other).toBeUndefined();
   });
 
-  test('deletes nothing of a chain that is damaged', async () => {
+  test('retention deletes nothing of a chain that is damaged', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     vault.objects.delete('sets/toy-1/manifests/00000001.json');
     await expect(planRetention(question(vault, 1))).rejects.toThrow(RetentionRefused);
   });
 
-  test('removes a failed attempt’s files after a day, and keeps its receipts', async () => {
+  test('retention removes a failed attempt’s files after a day, and keeps its receipts', async () => {
     const vault = await vaultWith(at(1, 0));
     const steps = createToySteps({ vault, keys, now: () => at(2, 0) }, buildToyRun('broken-off', { reason: 'manual' }));
     await steps.claim();
@@ -198,7 +198,7 @@ describe('retention of a node', () => {
     expect(left().every((key) => key.includes('/receipts/'))).toBe(true);
   });
 
-  test('counts days in the time zone of the config', async () => {
+  test('retention counts days in the time zone of the config', async () => {
     const vault = await vaultWith(at(1, 21), at(1, 23), at(2, 1));
     const daily = async (timeZone: string) =>
       (await planRetention({ ...question(vault, 1), keep: { daily: 9 }, timeZone })).sets.filter(({ keep }) => keep)

@@ -107,7 +107,7 @@ describe('the lease on a scheduled run', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('ignores a lease for another scheduled time, and an older version of its own', async () => {
+  test('a run ignores a lease for another scheduled time, and an older version of its own', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     await runToyBackup({ vault, keys }, 'other');
@@ -183,12 +183,12 @@ describe('the order check', () => {
     return { steps, ticket, components: buildToyRun(SLOT).components };
   };
 
-  test('refuses to start a component before its predecessor has ended, even if the workflow asks', async () => {
+  test('a component cannot start before its predecessor has ended, even if the workflow asks', async () => {
     const { steps, ...asked } = await claimed();
     await expect(startCapture(asked, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
   });
 
-  test('still refuses if the given list omits the predecessor', async () => {
+  test('a component cannot start early even if the given list of predecessors is incomplete', async () => {
     const { steps, ticket, components } = await claimed();
     const alone = { ticket, components: components.filter(({ component }) => component === 'ledger') };
     await expect(startCapture(alone, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
@@ -203,7 +203,7 @@ describe('finishing a backup', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('refuses a backup whose components started too far apart', async () => {
+  test('a backup is refused if its components started too far apart', async () => {
     const vault = new MemoryVault();
     let hour = 0;
     const fixture = { vault, keys, now: () => new Date(Date.UTC(2026, 10, 1, 0, hour)) };

@@ -87,7 +87,7 @@ test('a vault with a retention summary still verifies, and has only documented f
 });
 
 describe('a summary is ignored', () => {
-  test('if another key has signed it', async () => {
+  test('a retention summary is ignored if another key has signed it', async () => {
     const vault = small.copy();
     const { signer } = generateKeys();
     const forged = { ...(await requireSummary(vault)), open: [], signer: await storeSignerPublicKey(vault, signer) };
@@ -100,7 +100,7 @@ describe('a summary is ignored', () => {
     ['changed', (summary: RetentionSummary) => toCanonicalBytes({ ...summary, open: [1, 2, 3] })],
     ['no document', () => Buffer.from('{')],
     ['too large', () => Buffer.alloc(5 * 2 ** 20)],
-  ])('if it is %s', async (_, spoil) => {
+  ])('a retention summary is ignored if it is %s', async (_, spoil) => {
     const vault = small.copy();
     const summary = await requireSummary(vault);
     vault.overwrite(getSummaryKey(summary), spoil(summary));
@@ -108,7 +108,7 @@ describe('a summary is ignored', () => {
     expect((await retain(vault)).expired).toEqual([]);
   });
 
-  test('if the vault has gone back, and has other manifests now', async () => {
+  test('a retention summary is ignored if the vault was rolled back, and has other manifests now', async () => {
     const vault = small.copy();
     await vault.remove(getManifestKey(node, 40));
     await sealBackups({ vault, keys, node }, [addHours(4)]);
@@ -124,7 +124,7 @@ describe('a summary is ignored', () => {
 });
 
 describe('after retention has written a summary', () => {
-  test('newer backups count, and older ones expire', async () => {
+  test('after a retention summary, newer backups still count, and older ones expire', async () => {
     const vault = small.copy();
     await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
     expect((await retain(vault, addHours(8))).expired).toEqual(['node-1/38', 'node-1/39']);

@@ -55,7 +55,7 @@ describe.each([
   ['verify', false],
   ['verify --deep', true],
 ] as const)('%s of a backup of snapshots', (_, deep) => {
-  test('verifies from the vault alone, and says what was not checked', async () => {
+  test('a backup of snapshots verifies from the vault alone, and says what was not checked', async () => {
     const { status, sets } = await proved(deep);
     expect({ status, comparisons: sets[0]?.comparisons }).toEqual({ status: 'proven', comparisons: [] });
     expect(sets[0]?.findings.map(({ level, code, about }) => ({ level, code, about }))).toEqual([
@@ -64,7 +64,7 @@ describe.each([
     ]);
   });
 
-  test('detects any change to a stored snapshot reference', async () => {
+  test('verify detects any change to a stored snapshot reference', async () => {
     const whole = vault.objects.get(REFERENCE) ?? Buffer.of();
     for (const at of [0, Math.floor(whole.length / 2), whole.length - 1]) {
       vault.objects.set(
@@ -77,7 +77,7 @@ describe.each([
     expect((await proved(deep)).status).toBe('violated');
   });
 
-  test('refuses a signed reference to another component’s snapshot', async () => {
+  test('verify refuses a signed reference to another component’s snapshot', async () => {
     vault = new MemoryVault();
     await sealed((handle) => JSON.stringify({ ...JSON.parse(handle), slot: 'another' }));
     const { status, sets } = await proved(deep);
@@ -93,16 +93,19 @@ describe('a backup whose components share one snapshot', () => {
     ledger: buildReading('ledger', 'end', ledger),
   });
 
-  test.each([false, true])('verifies by the positions recorded at the time (deep: %s)', async (deep) => {
-    vault = new MemoryVault();
-    await sealed(toApp, positions(7, 7));
-    const { status, sets, claimed } = await proved(deep);
-    expect({ status, findings: sets[0]?.findings }).toEqual({ status: 'proven', findings: [] });
-    expect(claimed.map(({ code }) => code)).toContain('SNAPSHOTS');
-    expect(sets[0]?.comparisons).toMatchObject([{ difference: '0' }]);
-  });
+  test.each([false, true])(
+    'components that share one snapshot verify by the positions recorded at the time (deep: %s)',
+    async (deep) => {
+      vault = new MemoryVault();
+      await sealed(toApp, positions(7, 7));
+      const { status, sets, claimed } = await proved(deep);
+      expect({ status, findings: sets[0]?.findings }).toEqual({ status: 'proven', findings: [] });
+      expect(claimed.map(({ code }) => code)).toContain('SNAPSHOTS');
+      expect(sets[0]?.comparisons).toMatchObject([{ difference: '0' }]);
+    },
+  );
 
-  test('is not stored if the positions show a fork, and fails without positions if the sources differ', async () => {
+  test('a shared snapshot is not stored if its positions show a fork, and needs positions if the sources differ', async () => {
     vault = new MemoryVault();
     await expect(sealed(toApp, positions(8, 7))).rejects.toMatchObject({ name: 'OrderViolated' });
     vault = new MemoryVault();

@@ -68,7 +68,7 @@ async function changed(change: (objects: Objects) => unknown): Promise<TimedVaul
 }
 
 describe('verifying from a checkpoint', () => {
-  test('gives the same result, and reads only what is new', async () => {
+  test('verifying from a checkpoint gives the same result, and reads only what is new', async () => {
     const read = new Set<string>();
     const watched = TimedVault.of(vault);
     const get = watched.read.bind(watched);
@@ -181,14 +181,14 @@ describe('everything is read again', () => {
     return (await verifyVaultUsingCheckpoints(options(vault, key), own, BOUNDS)).checkpoint === undefined;
   };
 
-  test('after 7 days, and by another version', async () => {
+  test('verify ignores a checkpoint that is 7 days old, or from another version', async () => {
     expect(await isRead({})).toBe(false);
     expect(await isRead({ clock: { now: () => new Date('2026-11-08T23:59:59Z') } })).toBe(false);
     expect(await isRead({ clock: { now: () => new Date('2026-11-09T00:00:00Z') } })).toBe(true);
     expect(await isRead({ version: '1.0.1' })).toBe(true);
   });
 
-  test('if its signers are no longer trusted', async () => {
+  test('verify ignores a checkpoint whose signers are no longer trusted', async () => {
     expect(await isRead({}, await createToySigner().publicKeyPem())).toBe(true);
   });
 });

@@ -60,7 +60,7 @@ describe('verify --deep', () => {
     expect((await proveWith(vault, () => knowing)).status).toBe('proven');
   });
 
-  test('continues to the end when a file does not decrypt, and says which', async () => {
+  test('verify --deep continues to the end when a file does not decrypt, and says which', async () => {
     const read = () => {
       throw new EnvelopeDamaged('its header is incomplete');
     };
@@ -76,7 +76,7 @@ describe('verify --deep', () => {
 });
 
 describe('the verdict that a manifest states', () => {
-  test('may be worded differently, but must match the computed verdict', async () => {
+  test('a manifest’s stated verdict may be worded differently, but must match the computed one', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     const manifest = await readManifest(vault, 'toy-1', 1);
     if (manifest?.value.verdict.status !== 'unknown') throw new Error('the toy is unknown');

@@ -290,13 +290,13 @@ test.each(UNSIGNED)('unsigned files are checked too: %s', async (_, key, value, 
 });
 
 describe('documents signed by someone who has the signing key', () => {
-  test('verify if their content is true', async () => {
+  test('correctly signed documents verify if their content is true', async () => {
     const report = await prove(fixture.vault);
     expect([codes(report), report.status]).toEqual([[], 'proven']);
     expect(checkpoints.kept?.logs).toMatchObject([{ kind: 'chain', files: 3 }]);
   });
 
-  test('verify even if the config cannot be read', async () => {
+  test('correctly signed documents verify even if the config cannot be read', async () => {
     const events: ProgressEvent[] = [];
     const { status } = await prove(fixture.vault, () => void parseConfig('ledgerhold.yaml', 'not a config'), events);
     const warnings = events.filter(({ type }) => type === 'warning').map(({ message }) => message);
@@ -317,12 +317,12 @@ describe('documents signed by someone who has the signing key', () => {
     expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
   });
 
-  test('verify when stored in chunks, too', async () => {
+  test('correctly signed backups also verify when stored in chunks', async () => {
     const report = await prove(await changed(inPieces(0, PIECE)));
     expect(codes(report)).toEqual([]);
   });
 
-  test('reports from which manifest on a validator is left out, without failing', async () => {
+  test('verify reports since which manifest a validator has been left out, without failing', async () => {
     const vault = await changed(
       saying<ChainAgreement>(
         agreement,
@@ -347,7 +347,7 @@ test('a node without manifests or leases is unknown if a restore test’s record
   expect([report.status, codes(report)]).toEqual(['unknown', ['SET_MISSING']]);
 });
 
-test('a restore test of another network is found', async () => {
+test('verify detects a restore test record from another network', async () => {
   const vault = await changed((objects) => {
     const key = [...objects.keys()].find((each) => /^drills\/toy-1\/\d+\.json$/.test(each)) ?? '';
     return forgeDocument(objects, fixture.keys.signer, key, () => ({ network: 'other' }));
@@ -359,7 +359,7 @@ test.each([
   ['of this backup lets it expire', {}, 'proven'],
   ['of another network does not', { network: 'other' }, 'violated'],
   ['of a newer format may', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
-])('a tombstone %s', async (_, change, status) => {
+])('verify judges an expired backup by its tombstone: one %s', async (_, change, status) => {
   const vault = await changed(() => {});
   const removed = parseStoredJson<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
   await putSigned(vault, fixture.keys.signer, getTombstoneKey('toy-1', 1), {
@@ -404,11 +404,11 @@ describe('the record of a restore', () => {
     ['another manifest', { manifest: OTHER }, ['RESTORE_WRONG']],
     ['a backup without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
     ['a backup of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
-  ])('a record is checked against the backup that it names: %s', async (_, change, expected) => {
+  ])('a restore record is checked against the backup that it names: %s', async (_, change, expected) => {
     expect(await restored(change)).toEqual(expected);
   });
 
-  test('a record signed by an unknown key is found, also with a checkpoint', async () => {
+  test('a restore record signed by an unknown key is found, also with a checkpoint', async () => {
     expect(await restored({}, generateKeys().signer)).toEqual(['SIGNATURE_WRONG']);
   });
 });

@@ -43,7 +43,7 @@ describe('the history of a chain', () => {
     expect((await prove(fixture.vault, { expectHead: report.heads[0]?.sha256 })).status).toBe('proven');
   });
 
-  test('is unknown without a key, and fails with a wrong one', async () => {
+  test('a chain’s history is unverified without a key, and fails verification with a wrong one', async () => {
     expect((await prove(fixture.vault, { publicKeys: [] })).status).toBe('unknown');
     const other = await prove(fixture.vault, { publicKeys: [generateKeys().publicKey] });
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
@@ -74,7 +74,7 @@ describe('the history of a chain', () => {
   test.each([
     ['two files', '.rlp', 'BYTES_CHANGED'],
     ['two records', '.rlp.json', 'RECORD_CHANGED'],
-  ])('swapped %s are found', async (_, ending, code) => {
+  ])('swapping %s is detected', async (_, ending, code) => {
     const vault = changed((objects) => {
       const [one = '', other = ''] = [...objects.keys()].filter((key) => key.endsWith(ending));
       const bytes = objects.get(one) ?? new Uint8Array();
@@ -84,7 +84,7 @@ describe('the history of a chain', () => {
     expect(codes(await prove(vault)).some((each) => [code, 'ARTIFACT_CUT'].includes(each))).toBe(true);
   });
 
-  test('a removed tail is found by comparing with the known head', async () => {
+  test('deleted newest manifests are detected by comparing with the known head', async () => {
     const { heads } = await prove(fixture.vault);
     const vault = changed((objects) => {
       for (const key of objects.keys()) if (key.includes('/00000003')) objects.delete(key);

@@ -66,7 +66,7 @@ describe('verify reads the records of a ledger’s own commands', () => {
     return stored;
   };
 
-  test('unchanged records pass', async () => {
+  test('unchanged records of a ledger’s own commands verify', async () => {
     expect(await codes()).toEqual([]);
     expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY', 'NO_PUBLIC_KEY']);
   });

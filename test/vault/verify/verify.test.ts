@@ -25,7 +25,7 @@ const codes = (report: VerifyReport) =>
   [...report.findings, ...report.sets.flatMap((set) => set.findings)].map(({ code }) => code);
 
 describe('verify', () => {
-  test('verifies finished backups, and prints the newest manifest’s digest', async () => {
+  test('verify passes finished backups, and prints the newest manifest’s digest', async () => {
     const { vault, keys } = await threeSets();
     const report = await prove(vault, keys);
     expect(codes(report)).toEqual([]);
@@ -34,12 +34,12 @@ describe('verify', () => {
     expect(report.heads).toEqual([{ node: 'toy-1', seq: 3, sha256: expect.stringMatching(/^[0-9a-f]{64}$/) }]);
   });
 
-  test('verifies nothing without an external public key, even if the vault contains one', async () => {
+  test('verify passes nothing without an external public key, even if the vault contains one', async () => {
     const { vault } = await threeSets();
     expect((await prove(vault, undefined)).status).toBe('unknown');
   });
 
-  test('refuses signatures by a key that the given key has not endorsed', async () => {
+  test('verify refuses signatures by a key that the given key has not endorsed', async () => {
     const { vault } = await threeSets();
     const report = await prove(vault, generateKeys());
     expect(report.status).toBe('violated');
@@ -50,7 +50,7 @@ describe('verify', () => {
     expect((await prove(new MemoryVault(), generateKeys())).status).toBe('unknown');
   });
 
-  test('finds a single flipped bit in every file of the vault, wherever it is', async () => {
+  test('verify finds a single flipped bit in every file of the vault, wherever it is', async () => {
     const { vault, keys } = await threeSets();
     for (const [key, body] of vault.objects) {
       for (const bit of [0, Math.floor(body.length / 2) * 8 + 3, body.length * 8 - 1]) {
@@ -64,7 +64,7 @@ describe('verify', () => {
     }
   });
 
-  test('finds every file of the vault cut short', async () => {
+  test('verify detects the truncation of any file in the vault', async () => {
     const { vault, keys } = await threeSets();
     for (const [key, body] of vault.objects) {
       for (const length of [0, body.length - 1]) {
@@ -76,7 +76,7 @@ describe('verify', () => {
     }
   });
 
-  test('finds any removed file except the newest lease; a removed newest manifest needs a known head', async () => {
+  test('verify finds any removed file except the newest lease; a removed newest manifest needs a known head', async () => {
     const { vault, keys } = await threeSets();
     const head = (await prove(vault, keys)).heads[0]?.sha256 ?? '';
     for (const [key, body] of [...vault.objects]) {
@@ -90,14 +90,14 @@ describe('verify', () => {
     expect((await prove(vault, keys, { expectHead: head })).status).toBe('proven');
   });
 
-  test('fails if the newest manifest is missing while a lease refers to it', async () => {
+  test('verify fails if the newest manifest is missing while a lease refers to it', async () => {
     const { vault, keys } = await threeSets();
     vault.objects.delete('sets/toy-1/manifests/00000003.json');
     const report = await prove(vault, keys);
     expect({ status: report.status, codes: codes(report) }).toEqual({ status: 'unknown', codes: ['SET_MISSING'] });
   });
 
-  test('finds any two files of a kind swapped', async () => {
+  test('verify detects when any two files of the same kind are swapped', async () => {
     const { vault, keys } = await threeSets();
     const kinds = Map.groupBy(vault.objects.keys(), (key) => key.replace(/^.*\//, '').replace(/[0-9a-f]{8,}/g, ''));
     for (const [first, second] of kinds.values()) {
@@ -115,7 +115,7 @@ describe('verify', () => {
     }
   });
 
-  test('finds an older manifest replayed as the newest', async () => {
+  test('verify finds an older manifest replayed as the newest', async () => {
     const { vault, keys } = await threeSets();
     for (const [key, body] of [...vault.objects]) {
       if (!key.startsWith('sets/toy-1/manifests/00000002')) continue;

@@ -32,7 +32,7 @@ describe('a responding node that blocks the export of all new blocks', () => {
     ['a validator', () => [at(17), at(17), at(5)], 'blocks 6 to 17 are not backed up; bank-2 stands still'],
     ['the monitor', () => [at(5), at(5), at(6)], 'the monitor stays at block 5, while bank-2 is at block 6'],
     ['a validator on another branch', () => [at(17), at(20, fork), at(17)], /bank-1 has 0x\w+ for block 6: it is on/],
-  ])('fails the run and doctor with a named error: %s', async (_, nodes, text) => {
+  ])('a node that blocks the export of new blocks fails the backup and doctor: %s', async (_, nodes, text) => {
     await backUpToBlock5();
     await network.start(nodes());
     const error = { name: 'ConsensusStalled', message: expect.stringMatching(text) };
@@ -41,14 +41,14 @@ describe('a responding node that blocks the export of all new blocks', () => {
     expect((await network.run(2, 'status')).json).toMatchObject({ chains: [{ last: { seq: 1 }, failed: { error } }] });
   });
 
-  test('is waited for while a new block reaches it', async () => {
+  test('the backup waits for a lagging node while a new block reaches it', async () => {
     await backUpToBlock5();
     const [, late] = await network.start([at(6), at(5)]);
     jest.mocked(systemRetryTiming.pause).mockImplementationOnce(async () => late?.setHead(6));
     expect((await network.run(2, 'backup')).json).toMatchObject({ head: { number: 6 }, warnings: [], backlog: null });
   });
 
-  test('is only reported if the `agreement` setting does not need it', async () => {
+  test('a lagging node is only reported if the `agreement` setting does not need it', async () => {
     await backUpToBlock5();
     await network.start([at(17), at(17), at(5)], 'agreement: 1');
     expect(await network.run(2, 'backup')).toMatchObject({
@@ -62,7 +62,7 @@ describe('a validator that does not answer', () => {
   test.each([
     [40, false],
     [600, true],
-  ])('for %d s raises an alarm: %s', async (awaySeconds, pages) => {
+  ])('a validator that is silent for %d s raises an alarm: %s', async (awaySeconds, pages) => {
     await backUpToBlock5();
     const [, validator] = await network.start([at(17), at(17)]);
     const dropNextCall = () => validator?.plan('drop', 'drop', 'drop');
@@ -115,14 +115,14 @@ describe('the RPO of a chain', () => {
   test.each([
     ['no node has a new block', ''],
     ['its newest blocks lack confirmations', 'confirmations: 3'],
-  ])('counts from the last run while %s', async (_, settings) => {
+  ])('a chain’s possible data loss counts from the last run while %s', async (_, settings) => {
     await network.start([at(17), at(17)], settings);
     await network.run(1, 'backup');
     expect(await network.run(100, 'backup')).toMatchObject({ exit: 0, json: { files: [], warnings: [] } });
     expect((await network.run(101, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ rpoSeconds: 3600 }] });
   });
 
-  test('counts from the first non-final block once `finalized` stops advancing', async () => {
+  test('possible data loss counts from the first non-final block once `finalized` stops advancing', async () => {
     await network.start([{ ...at(17), finalized: 9 }, at(17)]);
     expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 9 }, backlog: null });
     expect((await network.run(12, 'backup')).exit).toBe(0);

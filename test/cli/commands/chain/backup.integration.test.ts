@@ -70,7 +70,7 @@ async function backupOf(blocks: readonly Uint8Array[]): Promise<{ readonly exit:
 }
 
 describe('the chain of a consortium', () => {
-  test('is exported, listed, verified with only a public key, and continued from its last block', async () => {
+  test('a chain is exported, listed, verified with only a public key, and continued from its last block', async () => {
     const first = await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     expect(first.json()).toMatchObject({ code: 'SEALED', node: 'consortium', seq: 1, head: { number: 19 } });
     expect(first.stderr).toContain('agreed on block 19');
@@ -95,7 +95,7 @@ describe('the chain of a consortium', () => {
     }
   });
 
-  test('its history can be printed in Kaleido’s JSON format', async () => {
+  test('a chain’s history can be printed in Kaleido’s JSON format', async () => {
     await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     const result = await runCli(['history', '--format', 'kaleido'], { cwd });
     expect(JSON.parse(result.stdout)).toMatchObject({
@@ -242,7 +242,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('serve backs it up once per scheduled time, and reports its status', async () => {
+  test('serve backs up a chain once per scheduled time, and reports its status', async () => {
     const before = await cli('status');
     expect(before.json()).toMatchObject({
       code: 'NO_SETS',

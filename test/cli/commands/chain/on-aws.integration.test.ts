@@ -36,7 +36,7 @@ describe('backup of a chain that is deployed', () => {
     await fake[Symbol.asyncDispose]();
   });
 
-  test('starts the run on AWS, reads no blocks locally, and ends like the local command', async () => {
+  test('backing up a deployed chain runs on AWS, reads no blocks locally, and ends like a local run', async () => {
     const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
     const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
     fake.onStart = async (execution) => {

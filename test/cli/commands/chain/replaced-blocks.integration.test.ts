@@ -51,14 +51,14 @@ describe('blocks that the chain replaced after their backup', () => {
     });
   });
 
-  test('are an ordinary reorganisation where blocks are not final', async () => {
+  test('replaced blocks count as an ordinary reorganization on a chain without finality', async () => {
     const { later } = await backUpEarlier(plain);
     await network.start([later, later]);
     const { json } = await network.run(2, 'backup');
     expect(json).toMatchObject({ replaced: null, warnings: [], orphaned: [expect.any(String), expect.any(String)] });
   });
 
-  test('raise an alarm for a day despite later runs, and stay visible in status and verify', async () => {
+  test('blocks replaced after their backup raise an alarm for a day, and stay visible in status and verify', async () => {
     const { later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     const doctor = await network.run(2, 'doctor');
@@ -73,7 +73,7 @@ describe('blocks that the chain replaced after their backup', () => {
     expect(verified).toMatchObject({ exit: 0, json: { chains: [{ findings: [{ code: 'BLOCKS_REPLACED' }] }] } });
   });
 
-  test('can still be restored, by backup number or scheduled time', async () => {
+  test('blocks replaced after their backup can still be restored, by backup number or scheduled time', async () => {
     const { earlier, later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     await network.run(2, 'backup');

@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 
 describe('chain verify', () => {
-  test('verifies files of each compression as one history', async () => {
+  test('chain verify reads files of each compression format as one history', async () => {
     const { exit, json, stderr } = await verify('a.rlp', 'b.rlp.gz', 'c.rlp.zst');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -61,13 +61,13 @@ describe('chain verify', () => {
     expect(stderr).toContain('reading 3 chain files');
   });
 
-  test('sorts the given files by block number, whatever their names', async () => {
+  test('chain verify sorts the given files by block number, whatever their names', async () => {
     const { exit, json } = await verify('c.rlp.zst', 'a.rlp', 'b.rlp.gz');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({ files: [{ file: 'a.rlp' }, { file: 'b.rlp.gz' }, { file: 'c.rlp.zst' }] });
   });
 
-  test('reads all files of a folder except hidden ones', async () => {
+  test('chain verify reads all files of a folder except hidden ones', async () => {
     mkdirSync(join(cwd, 'export'));
     write('export/9.rlp', 0, 9);
     write('export/10.rlp', 10, 19);
@@ -79,7 +79,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('checks a folder’s files against the checksum files in it', async () => {
+  test('chain verify checks a folder’s files against the checksum files in it', async () => {
     const folder = join(cwd, 'summed');
     mkdirSync(folder);
     write('summed/1.rlp', 0, 9);
@@ -109,7 +109,7 @@ describe('chain verify', () => {
     expect((await verify('summed/SHA256SUMS')).exit).toBe(2);
   });
 
-  test('reads the files in a tar archive and those next to it as one history', async () => {
+  test('chain verify reads the files in a tar archive and those next to it as one history', async () => {
     execFileSync('tar', ['-C', cwd, '-czf', join(cwd, 'parts.tgz'), 'c.rlp.zst', 'a.rlp']);
     const { exit, json } = await verify('parts.tgz', 'b.rlp.gz');
     expect(exit).toBe(0);
@@ -120,7 +120,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('refuses a tar archive with a link', async () => {
+  test('chain verify refuses a tar archive with a link', async () => {
     symlinkSync('a.rlp', join(cwd, 'link.rlp'));
     execFileSync('tar', ['-C', cwd, '-cf', join(cwd, 'link.tar'), 'a.rlp', 'link.rlp']);
     const { exit, json } = await verify('link.tar');
@@ -128,14 +128,14 @@ describe('chain verify', () => {
     expect(json()).toMatchObject({ error: { name: 'TarEntryRefused', remedy: expect.stringContaining('Unpack') } });
   });
 
-  test('reports a pipe as a pipe', async () => {
+  test('chain verify says so when a given file is a pipe', async () => {
     execFileSync('mkfifo', [join(cwd, 'pipe')]);
     expect((await verify('pipe')).json()).toMatchObject({
       error: { name: 'OtherForm', message: expect.stringContaining('a pipe') },
     });
   });
 
-  test('prints the first and last block, the hash rules, and the unverified parent', async () => {
+  test('chain verify prints the first and last block, the hash rules, and the unverified parent', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
     expect(stdout).toContain(`first      10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
     expect(stdout).toContain(`last       19, ${chain.hashes[19]}`);
@@ -143,7 +143,7 @@ describe('chain verify', () => {
     expect(stdout).toMatch(/^Verified 10 blocks in 1 file/);
   });
 
-  test('checks the first and last block against the expected values', async () => {
+  test('chain verify checks the first and last block against the expected values', async () => {
     const nine = chain.hashes[9] ?? '';
     const nineteen = chain.hashes[19] ?? '';
     expect((await verify('b.rlp.gz', '--after', nine, '--expect-head', nineteen)).exit).toBe(0);
@@ -173,7 +173,7 @@ describe('chain verify', () => {
     ['a bomb', ['bomb.rlp.gz'], 'byte 0: no block begins here'],
     ['a changed byte', ['damaged.rlp'], 'block'],
     ['another rule than the chain’s', ['a.rlp', '--rule', 'ibft'], 'does not have the form of ibft'],
-  ])('exits with 1 for %s, and says where', async (_what, args, text) => {
+  ])('chain verify exits with 1 for %s, and says where', async (_what, args, text) => {
     const { exit, json } = await verify(...args);
     expect(exit).toBe(1);
     expect(json()).toMatchObject({ ok: false, code: 'VIOLATED' });
@@ -203,7 +203,7 @@ describe('chain verify', () => {
       'into a new file, with `besu blocks export --format=RLP` or `geth export`',
     ],
     ['-f it.age', Buffer.from('age-encryption.org/v1\n'), 'encrypted by age', "'./-f it.age'"],
-  ])('identifies %s and gives a remedy, without calling it damaged', async (name, bytes, is, remedy) => {
+  ])('chain verify identifies %s and gives a remedy, without calling it damaged', async (name, bytes, is, remedy) => {
     writeFileSync(join(cwd, name), bytes);
     const { exit, json } = await verify('a.rlp', `./${name}`);
     expect([exit, json()]).toMatchObject([
@@ -212,7 +212,7 @@ describe('chain verify', () => {
     ]);
   });
 
-  test('joins the pieces of a file, and finds a missing one', async () => {
+  test('chain verify joins the pieces of a file, and finds a missing one', async () => {
     const whole = gzipSync(Buffer.concat(chain.blocks), { level: 0 });
     const folder = join(cwd, 'cut');
     mkdirSync(folder);
@@ -235,13 +235,13 @@ describe('chain verify', () => {
     expect([lacking.exit, lacking.json()]).toMatchObject([1, { files: [{ file: 'cut/chain.rlp.gz' }] }]);
   });
 
-  test('joins parts with the default names of `split`', async () => {
+  test('chain verify joins parts with the default names of `split`', async () => {
     mkdirSync(join(cwd, 'split'));
     execFileSync('split', ['-n', '3', '../a.rlp'], { cwd: join(cwd, 'split') });
     expect((await verify('split')).json()).toMatchObject({ code: 'PROVEN', blocks: 10, files: [{ file: 'split/x' }] });
   });
 
-  test('asks for the other parts of a split file, and verifies whole files with such names', async () => {
+  test('chain verify asks for the other parts of a split file, and verifies whole files with such names', async () => {
     const whole = Buffer.concat(chain.blocks);
     writeFileSync(join(cwd, 'pieces.rlp.ab'), whole.subarray(5000));
     const { exit, json } = await verify('pieces.rlp.ab');
@@ -254,13 +254,13 @@ describe('chain verify', () => {
     });
   });
 
-  test('says that a BFT chain’s validator signatures were not checked', async () => {
+  test('chain verify says that a BFT chain’s validator signatures were not checked', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'a.rlp'], { cwd });
     expect(stdout).toContain('Not checked: the validators’ committed seals in 9 blocks');
     expect((await verify('a.rlp')).json()).toMatchObject({ code: 'PROVEN', uncheckedSeals: 9 });
   });
 
-  test('prints which block is damaged, and at which byte', async () => {
+  test('chain verify prints which block is damaged, and at which byte', async () => {
     const { exit, stdout } = await runCli(['chain', 'verify', 'damaged.rlp'], { cwd });
     const starts = chain.blocks.map((_, at) => chain.blocks.slice(0, at).reduce((sum, { length }) => sum + length, 0));
     const next = starts.findIndex((start) => start > DAMAGED);
@@ -272,7 +272,7 @@ describe('chain verify', () => {
     );
   });
 
-  test('exits with 3 if the result is unknown', async () => {
+  test('chain verify exits with 3 if the result is unknown', async () => {
     const { exit, json } = await verify('wide.rlp.zst');
     expect(exit).toBe(3);
     expect(json()).toMatchObject({ ok: false, code: 'UNKNOWN', files: [{ problems: [{ error: 'WindowTooLarge' }] }] });
@@ -285,13 +285,13 @@ describe('chain verify', () => {
     [['a.rlp', '--after', '0x12'], 'UsageError'],
     [['a.rlp', '--rule', 'clique'], 'UsageError'],
     [[], 'UsageError'],
-  ])('exits with 2 for %j', async (args, name) => {
+  ])('chain verify exits with 2 for %j', async (args, name) => {
     const { exit, json } = await verify(...args);
     expect(exit).toBe(2);
     expect(json()).toMatchObject({ ok: false, error: { name } });
   });
 
-  test('ends at once when it is interrupted', async () => {
+  test('chain verify ends at once when it is interrupted', async () => {
     const { exit } = await runCli(['chain', 'verify', 'a.rlp'], { cwd, onStart: (send) => send('SIGINT') });
     expect(exit).toBe(130);
   });
@@ -313,7 +313,7 @@ describe('chain verify --genesis', () => {
     genesis('no-genesis.json', {});
   });
 
-  test('reports who signed the blocks across files, and who never signed', async () => {
+  test('chain verify reports who signed the blocks across files, and who never signed', async () => {
     const args = ['chain', 'verify', '--genesis', 'genesis.json', 'sealed-2.rlp', 'sealed-1.tar'];
     const { stdout, exit } = await runCli(args, { cwd });
     expect(exit).toBe(0);
@@ -332,14 +332,14 @@ describe('chain verify --genesis', () => {
     });
   });
 
-  test('says that the blocks’ authors are unverified if the chain has no signatures', async () => {
+  test('chain verify says that the blocks’ authors are unverified if the chain has no signatures', async () => {
     writeFileSync(join(cwd, 'raft.rlp'), Buffer.concat((await buildToyChain([{}, {}, {}])).blocks));
     genesis('raft.json', { config: {} });
     const { stdout, exit } = await runCli(['chain', 'verify', '--genesis', 'raft.json', 'raft.rlp'], { cwd });
     expect([exit, stdout]).toEqual([0, expect.stringContaining('Not checked: who made 2 blocks')]);
   });
 
-  test('finds a block with too few validator signatures', async () => {
+  test('chain verify finds a block with too few validator signatures', async () => {
     const { exit, json } = await verify(
       '--genesis',
       'genesis.json',
@@ -353,7 +353,7 @@ describe('chain verify --genesis', () => {
     });
   });
 
-  test('refuses another chain’s genesis, and a file that is not a genesis', async () => {
+  test('chain verify refuses another chain’s genesis, and a file that is not a genesis', async () => {
     const other = await verify('--genesis', 'other.json', 'sealed-1.rlp');
     expect(other.exit).toBe(1);
     expect(other.json()).toMatchObject({

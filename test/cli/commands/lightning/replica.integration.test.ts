@@ -36,7 +36,7 @@ async function started(args: readonly string[]) {
 }
 
 describe('lightning replica', () => {
-  test('prints the address and certificate pin for nodes, and keeps its key', async () => {
+  test('lightning replica prints the address and certificate pin for nodes, and keeps its key', async () => {
     const key = generatePrivateKey();
     const args = [
       '--node',
@@ -60,7 +60,7 @@ describe('lightning replica', () => {
     await expect(second.ended).rejects.toThrow('stopped');
   });
 
-  test('waits for a vault, and starts from it on a new machine', async () => {
+  test('lightning replica waits for a vault, and starts from it on a new machine', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'identity.txt'), identity);
     const key = generatePrivateKey();
@@ -87,7 +87,7 @@ describe('lightning replica', () => {
     { args: ['--node', `../x=${'0'.repeat(64)}`], message: /it is NAME=PIN/ },
     { args: ['--node', `a=${'0'.repeat(64)}`, '--listen', 'here'], message: /it is HOST:PORT/ },
     { args: ['--node', `a=${'0'.repeat(64)}`, '--compact-at', '-1'], message: /greater than 0/ },
-  ])('refuses $args', async ({ args, message }) => {
+  ])('lightning replica refuses $args', async ({ args, message }) => {
     await expect(started(args)).rejects.toThrow(message);
   });
 });

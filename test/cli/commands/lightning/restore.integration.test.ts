@@ -102,7 +102,7 @@ async function ship(vault: string, version: number) {
 const statusOf = (replica: ReplicaStatus) => toStatusResult(evaluateReplicaStatus(replica));
 
 describe('lightning restore', () => {
-  test('restores the newest database on a new machine, and blocks writes by the old node', async () => {
+  test('lightning restore puts the newest database on a new machine, and blocks writes by the old node', async () => {
     await setUp('new');
     expect(await on('new', 'restore')).toMatchObject({ code: 'RESTORED', version: NEWEST, lease: 2 });
     expect(channelsIn(fileOf('new'))).toBe(NEWEST - 1);
@@ -116,7 +116,7 @@ describe('lightning restore', () => {
     await plugin.close();
   });
 
-  test('never replaces a database, or writes one next to another’s journal', async () => {
+  test('lightning restore never replaces a database, or writes one next to another’s journal', async () => {
     await setUp('new');
     for (const name of ['lightningd.sqlite3', 'lightningd.sqlite3-journal']) {
       writeFileSync(join(folderOf('new'), name), 'precious');
@@ -127,7 +127,7 @@ describe('lightning restore', () => {
     await old.append(addsChannel(NEWEST + 1));
   });
 
-  test('restores nothing while the replica is unreachable, and only closes channels once it is declared lost', async () => {
+  test('lightning restore does nothing while the replica is unreachable, and closes channels only if it is declared lost', async () => {
     await setUp('new');
     await server.close();
     expect(await on('new', 'restore')).toMatchObject({ code: 'PLACE_AWAY', places: ['replica'] });
@@ -136,7 +136,7 @@ describe('lightning restore', () => {
     await startReplica();
   });
 
-  test('applies the spool of a node that ran without its replica, from any location', async () => {
+  test('lightning restore applies the spool of a node that ran without its replica, from any location', async () => {
     await old.allowSpool();
     await old.close();
     await setUp('new');
@@ -151,7 +151,7 @@ describe('lightning restore', () => {
   });
 
   test.each([[[]], [[NEWEST + 9]]])(
-    'refuses another node’s spool with versions %j, and changes nothing',
+    'lightning restore refuses another node’s spool with versions %j, and changes nothing',
     async (versions) => {
       await old.allowSpool();
       await setUp('new');
@@ -166,7 +166,7 @@ describe('lightning restore', () => {
     },
   );
 
-  test('also checks the vault, and detects that the replica’s disk was rolled back', async () => {
+  test('lightning restore also checks the vault, and detects that the replica’s disk was rolled back', async () => {
     const vault = join(cwd, 'vault');
     const early = join(cwd, 'early');
     cpSync(join(cwd, 'replica'), early, { recursive: true });
@@ -248,35 +248,38 @@ describe('a replica that has seen evidence of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])('%s: refuses restores and older databases, even after a restart, until a new snapshot', async (_sign, give) => {
-    await give();
-    await old.close();
-    await server.close();
-    await startReplica();
-    await setUp('new');
-    expect(await on('new', 'status')).toMatchObject({ code: 'NOT_RESTORABLE', version: NEWEST, newerVersion: NEWER });
-    expect(await on('new', 'restore')).toMatchObject({
-      code: 'CLOSE_ONLY',
-      why: expect.stringContaining(`reached version ${NEWER}`),
-    });
-    old = await connect('old');
-    await expect(old.takeOver()).rejects.toThrow(`has reached version ${NEWER}`);
-    await expect(old.append(addsChannel(NEWEST + 1))).rejects.toThrow('this database is old');
-    await old.close();
-    writeDatabase(NEWER - 1);
-    expect((await on('old', 'check'))['problems']).toContainEqual(expect.stringContaining('the database is old'));
-    expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
-    writeDatabase(NEWER);
-    expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED' });
-    expect(await on('new', 'restore')).toMatchObject({
-      code: 'RESTORED',
-      version: NEWER,
-      isStopped: true,
-      warnings: [],
-    });
-  });
+  ])(
+    '%s: a replica that knows of a newer state refuses restores and older databases until a new snapshot',
+    async (_sign, give) => {
+      await give();
+      await old.close();
+      await server.close();
+      await startReplica();
+      await setUp('new');
+      expect(await on('new', 'status')).toMatchObject({ code: 'NOT_RESTORABLE', version: NEWEST, newerVersion: NEWER });
+      expect(await on('new', 'restore')).toMatchObject({
+        code: 'CLOSE_ONLY',
+        why: expect.stringContaining(`reached version ${NEWER}`),
+      });
+      old = await connect('old');
+      await expect(old.takeOver()).rejects.toThrow(`has reached version ${NEWER}`);
+      await expect(old.append(addsChannel(NEWEST + 1))).rejects.toThrow('this database is old');
+      await old.close();
+      writeDatabase(NEWER - 1);
+      expect((await on('old', 'check'))['problems']).toContainEqual(expect.stringContaining('the database is old'));
+      expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
+      writeDatabase(NEWER);
+      expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED' });
+      expect(await on('new', 'restore')).toMatchObject({
+        code: 'RESTORED',
+        version: NEWER,
+        isStopped: true,
+        warnings: [],
+      });
+    },
+  );
 
-  test('copies the evidence of a newer state to the vault, so that it survives a rollback of the replica', async () => {
+  test('a replica copies evidence of a newer state to the vault, so that it survives the replica’s rollback', async () => {
     await setBack(async () => {
       await old.report({ version: NEWER });
       expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE' });
@@ -289,7 +292,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'restore', '--vault', 'vault')).toMatchObject({ code: 'RESTORED', version: NEWER });
   });
 
-  test('refuses the restored database once the old node shows a newer one, until it receives that', async () => {
+  test('a replica refuses the restored database once the old node shows a newer one, until it receives that', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -300,7 +303,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWER });
   });
 
-  test('lets a restored node that has run continue, and reports an old node that ran on alone', async () => {
+  test('a restored node that has run may continue, and an old node that also kept running is reported', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -328,7 +331,7 @@ describe('a replica that has seen evidence of a newer state', () => {
 });
 
 describe('lightning records', () => {
-  test('exports an old state for reading, in a form that lightningd cannot use', async () => {
+  test('lightning records exports an old state for reading, in a form that lightningd cannot use', async () => {
     const vault = join(cwd, 'vault');
     await ship(vault, NEWEST);
     const from = ['--node', 'shop', '--vault', vault, '--identity', 'identity.txt'];
@@ -357,7 +360,7 @@ describe('lightning records', () => {
 });
 
 describe('lightning snapshot', () => {
-  test('uploads a stopped node’s database to the replica after it was changed without the plugin', async () => {
+  test('lightning snapshot uploads a stopped node’s database that was changed without the plugin', async () => {
     await setUp('new');
     await on('new', 'restore');
     await old.close();
@@ -373,7 +376,7 @@ describe('lightning snapshot', () => {
     await again.close();
   });
 
-  test('refuses a database that has the newest version, but not its rows', async () => {
+  test('lightning snapshot refuses a database with the newest version number but different rows', async () => {
     await setUp('new');
     await on('new', 'restore');
     await old.close();
@@ -389,7 +392,7 @@ describe('lightning snapshot', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST });
   });
 
-  test('after log damage, refuses a database that lacks a change from the log', async () => {
+  test('after log damage, lightning snapshot refuses a database that lacks a change from the log', async () => {
     await old.close();
     await server.close();
     truncateSync(join(cwd, 'replica/shop/1.log'), 20);
@@ -405,7 +408,7 @@ describe('lightning snapshot', () => {
     expect(await on('old', 'status')).toMatchObject({ changedAt: expect.stringMatching(/^20.*Z$/) });
   });
 
-  test('is refused while the node runs, or its database is in use', async () => {
+  test('lightning snapshot is refused while the node runs, or its database is in use', async () => {
     await setUp('new');
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'DATABASE_UNUSABLE' });
     await on('new', 'restore');
@@ -427,18 +430,18 @@ describe('lightning status', () => {
     [{ connected: false }, { exit: 4, code: 'NODE_AWAY' }],
     [{ version: undefined }, { exit: 3, code: 'NOTHING_YET' }],
     [{ failure: 'byte 7 does not start a complete write' }, { exit: 1, code: 'NOT_RESTORABLE' }],
-  ])('status of %j has its own exit code', (more, outcome) => {
+  ])('lightning status has a distinct exit code for the state %j', (more, outcome) => {
     const { version, ...rest } = { ...found, ...more };
     expect(statusOf({ ...rest, ...(version !== undefined && { version }) })).toMatchObject(outcome);
   });
 
-  test('raises an alarm that says what to do', () => {
+  test('lightning status raises an alarm that says what to do', () => {
     const { text } = statusOf({ ...found, failure: 'byte 7 does not start a complete write' });
     expect(text[0]).toBe('ALARM: shop could not be restored now: byte 7 does not start a complete write');
     expect(text[1]).toContain('Keep the node running');
   });
 
-  test('reports damage in the vault, and reports when it was uploaded again', () => {
+  test('lightning status reports damage in the vault, and reports when it was uploaded again', () => {
     const damage = { entries: ['entry 3 is missing'], foundAt: '2026-01-02T00:00:00Z' };
     const vault = { url: 's3://backups', checkedAt: '2026-01-02T00:00:00Z', newest: 5, next: 2, damage };
     const { text, ...outcome } = statusOf({ ...found, vault });

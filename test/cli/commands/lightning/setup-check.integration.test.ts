@@ -92,7 +92,7 @@ describe('lightning setup and check', () => {
     file.close();
   };
 
-  test('setup keeps its key, and only the owner can read it', async () => {
+  test('lightning setup keeps its key, and only the owner can read it', async () => {
     const first = await run(defineSetup, '--node', 'alice');
     expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.data['pin'])}`);
     expect(first.text.join('\n')).toMatch(/important-plugin=\/.*\/ledgerhold-lightning-plugin\.js/);
@@ -116,7 +116,7 @@ describe('lightning setup and check', () => {
     await expect(run(defineSetup, '--replica', `a:1=${pin}`, '--replica', `b:1=${pin}`)).rejects.toThrow('once');
   });
 
-  test('setup leaves settings that it cannot read as they are', async () => {
+  test('lightning setup leaves settings that it cannot read as they are', async () => {
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, SETTINGS_FILE), '{"node":');
     const remedy = expect.stringContaining('Correct the file');
@@ -124,7 +124,7 @@ describe('lightning setup and check', () => {
     expect(readFileSync(join(folder, SETTINGS_FILE), 'utf8')).toBe('{"node":');
   });
 
-  test('check lets a new node start, and also one with the newest database version', async () => {
+  test('lightning check lets a new node start, and also one with the newest database version', async () => {
     await setUp();
     expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 0,
@@ -136,7 +136,7 @@ describe('lightning setup and check', () => {
     expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0, data: { open: [] } });
   });
 
-  test('check compares every row, and names the first that differs', async () => {
+  test('lightning check compares every row, and names the first that differs', async () => {
     await setUp();
     const { replica: address, ...own } = await readSettings(folder);
     if (address === undefined) throw new Error('no replica');
@@ -163,7 +163,7 @@ describe('lightning setup and check', () => {
     lightningd.close();
   });
 
-  test('check only warns if the replica does not answer', async () => {
+  test('lightning check only warns if the replica does not answer', async () => {
     await setUp();
     await replica?.close();
     replica = undefined;
@@ -173,7 +173,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('check refuses a wrong pin, because waiting does not change it', async () => {
+  test('lightning check fails on a wrong certificate pin, since retrying cannot fix it', async () => {
     await setUp();
     await run(defineSetup, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
     expect(await run(definePreStartCheckCommand)).toMatchObject({
@@ -182,7 +182,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('check refuses a node that was restored elsewhere, and reports one that is ahead of the restored one', async () => {
+  test('lightning check refuses a node that was restored elsewhere, and reports one that is ahead of the restored one', async () => {
     await setUp();
     await store(3);
     const { replica: address, ...own } = await readSettings(folder);
@@ -203,7 +203,7 @@ describe('lightning setup and check', () => {
     ['', /has no line `important-plugin=`/],
     ['plugin=/x/ledgerhold-lightning-plugin\n', /has the plugin as `plugin=`/],
     ['important-plugin=/none/ledgerhold-lightning-plugin\n', /cannot be started: .*ENOENT/],
-  ])('check refuses a config with %j', async (config, problem) => {
+  ])('lightning check refuses a config with %j', async (config, problem) => {
     await setUp();
     writeFileSync(join(folder, 'config'), config);
     expect(await run(definePreStartCheckCommand)).toMatchObject({
@@ -216,7 +216,7 @@ describe('lightning setup and check', () => {
     ['finds no Node.js in its PATH', '#!/usr/bin/env node\n', /cannot be started: .*node.*No such file.*PATH/],
     ['misses changes while lightningd stops', answering([]), /is an older plugin/],
     ['prints something else', '#!/bin/sh\necho hello\n', /cannot be started: not JSON: hello/],
-  ])('check refuses a plugin that %s', async (_what, script, problem) => {
+  ])('lightning check refuses a plugin that %s', async (_what, script, problem) => {
     await setUp();
     writePlugin(script);
     expect(await run(definePreStartCheckCommand)).toMatchObject({
@@ -225,7 +225,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('check refuses a Node.js that is too old for the plugin', async () => {
+  test('lightning check refuses a Node.js that is too old for the plugin', async () => {
     await setUp();
     const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"22.9.0"})`;
     writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${old}' ${PLUGIN}\n`);
@@ -234,7 +234,7 @@ describe('lightning setup and check', () => {
     ]);
   });
 
-  test('check compares hsm_secret with the database', async () => {
+  test('lightning check compares hsm_secret with the database', async () => {
     await setUp();
     const secret = randomBytes(32);
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
@@ -260,14 +260,14 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('check refuses a plugin that is disabled, and PostgreSQL', async () => {
+  test('lightning check refuses a disabled plugin, and a node that uses PostgreSQL', async () => {
     await setUp();
     appendFileSync(join(folder, 'config'), 'disable-plugin=ledgerhold-lightning-plugin.js\nwallet=postgres://x\n');
     const { data } = await run(definePreStartCheckCommand);
     expect(data['problems']).toEqual([`${folder}/config:2 disables the plugin`, expect.stringContaining('PostgreSQL')]);
   });
 
-  test('check refuses a plugin that is removed by `clear-plugins`', async () => {
+  test('lightning check refuses a plugin that is removed by `clear-plugins`', async () => {
     await setUp();
     const config = readFileSync(join(folder, 'config'), 'utf8');
     const check = async (text: string, ...args: string[]) => {
@@ -281,7 +281,7 @@ describe('lightning setup and check', () => {
     expect(await check(config, '--clear-plugins')).toEqual([expect.stringContaining('the command line has')]);
   });
 
-  test('check refuses a start before setup', async () => {
+  test('lightning check refuses a start before setup', async () => {
     expect((await run(definePreStartCheckCommand, '--', '--network=regtest')).data['problems']).toContainEqual(
       expect.stringContaining('there is no such file'),
     );

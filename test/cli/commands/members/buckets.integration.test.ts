@@ -50,7 +50,7 @@ async function opened(vault: Config['vault'], destination = ON_AWS) {
 const given = { AccessKeyId: 'of-the-role', SecretAccessKey: 's', SessionToken: 't', Expiration: new Date(4e12) };
 
 describe('a member’s bucket on AWS, delivered to from one machine', () => {
-  test('is accessed as the delivery role limited to its prefix, never as the current user', async () => {
+  test('a member’s bucket is accessed as the delivery role, limited to its prefix, never as the current user', async () => {
     sts.on(AssumeRoleCommand).resolves({ Credentials: given });
     const destination = await opened({ s3: OURS });
     expect(await destination.check()).toEqual([]);
@@ -120,30 +120,33 @@ describe('registering a bucket', () => {
     [{ s3: { bucket: 'vault' } }, { endpoint: 'https://s3.bank' }],
     [{ s3: { bucket: 'vault', endpoint: 'https://s3.bank/' } }, {}],
     [{ s3: { bucket: 'vault', endpoint: 'http://127.0.0.1:9000' } }, { endpoint: 'http://localhost:9000' }],
-  ])('refuses the vault’s own bucket: %j and %j', (vault, more) => {
+  ])('members add refuses the vault’s own bucket: %j and %j', (vault, more) => {
     expect(() => resolveDestination(loaded(vault), 'bank-a', { ...flags, ...more })).toThrow('own bucket');
   });
 
-  test.each(['auto', 'fr-par', 'garage'])('refuses the Region %s on AWS, but not on another server', (region) => {
-    const meant = (more: object) =>
-      resolveDestination(loaded({ folder: '/vault' }), 'bank-a', { ...flags, region, ...more });
-    expect(() => meant({})).toThrow('--region: write a Region as in eu-central-1');
-    expect(meant({ endpoint: 'https://s3.member' })).toMatchObject({ region });
-  });
+  test.each(['auto', 'fr-par', 'garage'])(
+    'members add refuses the Region %s on AWS, but not on another server',
+    (region) => {
+      const meant = (more: object) =>
+        resolveDestination(loaded({ folder: '/vault' }), 'bank-a', { ...flags, region, ...more });
+      expect(() => meant({})).toThrow('--region: write a Region as in eu-central-1');
+      expect(meant({ endpoint: 'https://s3.member' })).toMatchObject({ region });
+    },
+  );
 
-  test('accepts a bucket of the same name on another server', () => {
+  test('members add accepts a bucket of the same name on another server', () => {
     const elsewhere = { ...flags, endpoint: 'https://s3.member' };
     expect(resolveDestination(loaded({ s3: { bucket: 'vault' } }), 'bank-a', elsewhere)).toMatchObject({
       bucket: 'vault',
     });
   });
 
-  test.each(['cn-north-1', 'us-gov-west-1'])('refuses a bucket in %s, of another partition', (region) => {
+  test.each(['cn-north-1', 'us-gov-west-1'])('members add refuses a bucket in %s, of another partition', (region) => {
     const meant = () => resolveDestination(loaded({ folder: '/v' }), 'bank-a', { ...flags, region });
     expect(meant).toThrow('another partition');
   });
 
-  test('accepts a bucket in the operator’s own partition, such as China', () => {
+  test('members add accepts a bucket in the operator’s own partition, such as China', () => {
     const inChina = loaded({ s3: { bucket: 'ours', region: 'cn-north-1' } });
     const region = 'cn-northwest-1';
     expect(resolveDestination(inChina, 'bank-a', { ...flags, region })).toMatchObject({ region });

@@ -61,7 +61,7 @@ const failCheck = (name: string) =>
     },
   });
 
-test('a member without a config gets a template, registers, receives, pauses and leaves', async () => {
+test('a member without a config can get a template, register, receive files, pause and leave', async () => {
   expect(await member('status')).toMatchObject({ exit: 0, code: 'NOT_REGISTERED' });
   expect(await member('template', '--for', 'terraform')).toMatchObject({
     prefix: 'ledgerhold/acme/bank-a/',
@@ -98,7 +98,7 @@ test('the template admits the delivery role of an operator in another Region', a
   });
 });
 
-test('a failed or missing check, a suspension and a lag each fail with a next step', async () => {
+test('a failed or missing check, a suspension and a delivery backlog are each reported with a next step', async () => {
   expect((await run(['register', ...BUCKET], () => api.later(301))).exit).toBe(3);
   const failed = await run(['check'], () => failCheck('OVERWRITABLE'));
   expect([failed.exit, failed.stdout]).toEqual([1, expect.stringMatching(/OVERWRITABLE +it is so[^]*member check/)]);
@@ -121,7 +121,7 @@ test('a failed or missing check, a suspension and a lag each fail with a next st
   expect(await member('register', ...BUCKET)).toMatchObject({ exit: 5 });
 });
 
-test('bad input changes nothing', async () => {
+test('a member’s commands change nothing on bad input', async () => {
   for (const args of [
     ['register', '--bucket', 'No.Bucket', '--region', 'eu-west-1'],
     ['register', ...BUCKET, '--member', 'bank-b'],
@@ -145,7 +145,7 @@ test('a refused signature is reported without the session token', async () => {
   expect(stderr).toMatch(/execute-api:Invoke/);
 });
 
-test('a throttled read is repeated, new fields are ignored, and no redirect or other page is accepted', async () => {
+test('the member’s client retries a throttled read, ignores new fields, and accepts no redirect or foreign page', async () => {
   await member('register', ...BUCKET, '--no-wait');
   const { status } = (await member('status')) as unknown as { status: { totals: object } };
   const answers: [number, string][] = [

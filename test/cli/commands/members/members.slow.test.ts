@@ -51,7 +51,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ ok: true, code: 'PROVEN' });
   });
 
-  test('registering an unchanged member checks it, and keeps delivering', async () => {
+  test('registering a member again without changes checks its destination, and delivery continues', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const again = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');

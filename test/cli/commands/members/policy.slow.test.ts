@@ -191,17 +191,17 @@ describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind
     ]);
   });
 
-  test('lets the delivery role add new objects under the prefix, and gives the member full control', async () => {
+  test('the member’s template lets the delivery role add objects under the prefix, and gives the member full control', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
   });
 
-  test('allows nobody else, and allows the role nothing else', async () => {
+  test('the member’s template admits nobody else, and allows the delivery role nothing else', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
   });
 
-  test('gives the role no more even next to a broader statement', async () => {
+  test('the delivery role gains nothing from a broader statement in the same bucket policy', async () => {
     const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
     expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
     expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
@@ -246,7 +246,7 @@ describe('the key that a template makes', () => {
 });
 
 describe('the Terraform module', () => {
-  test('blocks public access, keeps versions, locks objects, and aborts unfinished uploads', async () => {
+  test('the Terraform module blocks public access, keeps versions, locks objects, and aborts unfinished uploads', async () => {
     const { blocks } = parseTerraformModule((await cli('--for', 'terraform', ...BANK_C, ...ALL)).stdout);
     const of = (type: string) => blocks[`resource.${type}.ledgerhold`];
     expect(of('aws_s3_bucket')).toMatchObject({
@@ -269,19 +269,24 @@ describe('the Terraform module', () => {
     );
   });
 
-  test.each([[[]], [ALL]])('uses the given bucket name with %j', async (args) => {
+  test.each([[[]], [ALL]])('the Terraform module uses the given bucket name with %j', async (args) => {
     const { stdout } = await cli('--for', 'terraform', '--member', 'bank-a', ...args);
     const attributes = parseTerraformModule(stdout).blocks['resource.aws_s3_bucket.ledgerhold']?.attributes;
     expect(attributes).toMatchObject({ bucket: 'bank-a-ledger' });
     expect(attributes).not.toHaveProperty('bucket_namespace');
   });
 
-  (hasTerraform() ? test : test.skip)('is as `terraform fmt` writes it, where there is a terraform', async () => {
-    for (const args of [[], ALL]) {
-      const { stdout } = await cli('--for', 'terraform', ...BANK_C, ...args);
-      expect(execFileSync('terraform', ['fmt', '-'], { input: stdout, encoding: 'utf8', stdio: 'pipe' })).toBe(stdout);
-    }
-  });
+  (hasTerraform() ? test : test.skip)(
+    'the Terraform module is formatted as `terraform fmt` would, if Terraform is installed',
+    async () => {
+      for (const args of [[], ALL]) {
+        const { stdout } = await cli('--for', 'terraform', ...BANK_C, ...args);
+        expect(execFileSync('terraform', ['fmt', '-'], { input: stdout, encoding: 'utf8', stdio: 'pipe' })).toBe(
+          stdout,
+        );
+      }
+    },
+  );
 });
 
 function hasTerraform(): boolean {
@@ -294,19 +299,19 @@ function hasTerraform(): boolean {
 }
 
 describe('ledgerhold members policy', () => {
-  test('prints only the template, for the configured bucket', async () => {
+  test('members policy prints only the template, for the configured bucket', async () => {
     const { exit, stdout, stderr } = await cli('--for', 'json', '--member', 'bank-a');
     expect({ exit, stderr }).toEqual({ exit: 0, stderr: '' });
     expect(JSON.stringify(JSON.parse(stdout))).toContain('arn:aws:s3:::bank-a-ledger/ledgerhold/acme/bank-a/*');
   });
 
-  test('uses the only member if none is named', async () => {
+  test('members policy uses the only member if none is named', async () => {
     await writeFile(join(cwd, 'one.yaml'), CONFIG.replace(/^ {2}- \{ id: bank-f.*$/m, ''));
     const { json } = await cli('--for', 'terraform', '--config', 'one.yaml', '--json');
     expect(json()).toMatchObject({ ok: true, member: 'bank-a', bucket: 'bank-a-ledger' });
   });
 
-  test('--json has the member, the location, the role and the same template', async () => {
+  test('members policy --json has the member, the location, the role and the same template', async () => {
     const { json } = await cli('--for', 'cloudformation', '--member', 'bank-a', '--json');
     expect(json()).toEqual({
       ok: true,
@@ -321,7 +326,7 @@ describe('ledgerhold members policy', () => {
     });
   });
 
-  test('with Regional names, admits that Region’s role and uses another bucket and stack', async () => {
+  test('with Regional names, members policy admits that Region’s role and uses another bucket and stack', async () => {
     const further = CONFIG.replace(`region: ${REGION} }`, 'region: us-east-1, regionInNames: true }');
     await writeFile(join(cwd, 'further.yaml'), further);
     const ours = role(OPERATOR, 'ledgerhold-acme_us-east-1_Delivery');
@@ -339,7 +344,7 @@ describe('ledgerhold members policy', () => {
     expect(formed.Resources.Bucket.Properties.BucketNamePrefix).toBe('ledgerhold-us-east-1-acme-bank-c');
   });
 
-  test('says what an existing key must allow, since the template does not change it', async () => {
+  test('members policy says what an existing key must allow, since the template does not change it', async () => {
     const args = ['--for', 'cloudformation', ...BANK_C, '--kms', KEY];
     const { keyStatement } = (await cli(...args, '--json')).json();
     expect((await cli(...args)).stderr).toContain(JSON.stringify(keyStatement));
@@ -359,7 +364,7 @@ describe('ledgerhold members policy', () => {
     ['a member that no prefix can be of', ['--member', 'bank/c'], '--member'],
     ['a member with a folder', ['--member', 'bank-f'], 'bank-f has a folder'],
     ['nobody, of several', [], 'has 2 members'],
-  ])('refuses %s with a named error', async (_what, args, named) => {
+  ])('members policy refuses %s with a named error', async (_what, args, named) => {
     const { exit, stdout, stderr } = await cli('--for', 'cdk', ...args);
     expect({ exit, stdout }).toEqual({ exit: 2, stdout: '' });
     expect(stderr).toContain(named);
@@ -369,13 +374,13 @@ describe('ledgerhold members policy', () => {
     [[], '--bucket'],
     [[...NAMED, '--kms'], '--kms ARN'],
     [[...NAMED, '--object-lock-days', '3'], '--object-lock-days'],
-  ])('refuses to print only the policy with %j', async (args, named) => {
+  ])('members policy refuses to print only the policy with %j', async (args, named) => {
     const { exit, stderr } = await cli('--for', 'json', ...BANK_C, ...args);
     expect(exit).toBe(2);
     expect(stderr).toContain(named);
   });
 
-  test('checks that a self-registered bucket is in the member’s account', async () => {
+  test('members policy checks that a self-registered bucket is in the member’s account', async () => {
     await writeFile(join(cwd, 'itself.yaml'), CONFIG.replace(`, bucket: bank-a-ledger, region: ${REGION}`, ''));
     const args = ['--for', 'cdk', '--config', 'itself.yaml', '--member', 'bank-a'];
     expect((await cli(...args)).exit).toBe(0);
@@ -384,11 +389,11 @@ describe('ledgerhold members policy', () => {
     expect(refused.stderr).toContain(OTHERS);
   });
 
-  test('warns of a member that the configuration does not have', async () => {
+  test('members policy warns of a member that the configuration does not have', async () => {
     expect((await cli('--for', 'cdk', ...BANK_C)).stderr).toContain('no member bank-c yet');
   });
 
-  test('needs the account that deliveries come from', async () => {
+  test('members policy needs the account that deliveries come from', async () => {
     await writeFile(join(cwd, 'nowhere.yaml'), CONFIG.replace(/^aws: .*$/m, ''));
     const { exit, stderr } = await cli('--for', 'cdk', '--member', 'bank-a', '--config', 'nowhere.yaml');
     expect(exit).toBe(2);
@@ -396,7 +401,7 @@ describe('ledgerhold members policy', () => {
   });
 });
 
-test('for another S3 server, prints the user’s permissions and what cannot be enforced', async () => {
+test('members policy for a non-AWS server prints the user’s permissions and what cannot be enforced', async () => {
   const there = ['--member', 'bank-c', '--endpoint', 'https://s3.bank-c.example', '--bucket', 'ledger'];
   const { exit, stdout, stderr } = await cli('--for', 'json', ...there);
   expect(exit).toBe(0);

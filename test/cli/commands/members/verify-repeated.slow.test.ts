@@ -35,7 +35,7 @@ const getFindings = ({ json }: Awaited<ReturnType<typeof verify>>) => (json() as
 const codes = (result: Awaited<ReturnType<typeof verify>>) => getFindings(result).map(({ code }) => code);
 
 describe('a member that verifies repeatedly', () => {
-  test('passes a history that has grown, and saves how far it verified', async () => {
+  test('verify passes a history that has grown since the last run, and saves how far it got', async () => {
     await member('bank-a', 2);
     const first = await visit('bank-a');
     expect(first).toMatchObject({ exit: 0 });
@@ -53,7 +53,7 @@ describe('a member that verifies repeatedly', () => {
   test.each([
     ['shorter', 2],
     ['gone', 0],
-  ])('detects a history that is %s, and keeps the earlier state', async (_, upTo) => {
+  ])('verify detects a history that is %s, and keeps the earlier state', async (_, upTo) => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -70,7 +70,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('detects that the history it saw was replaced', async () => {
+  test('verify detects that the history it saw was replaced', async () => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -81,7 +81,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('saves state only when asked, and only after verification passed', async () => {
+  test('verify saves state only when asked, and only after verification passed', async () => {
     await member('bank-a');
     const [file = ''] = [...(fixture.vault as MemoryVault).objects.keys()].filter((key) => key.endsWith('.rlp'));
     await verify('--vault', 'bank-a');
@@ -103,7 +103,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe('{"format":"ledgerhold/seen/1"');
   });
 
-  test('of two concurrent runs, the state of the one that saw more is kept', async () => {
+  test('of two concurrent verify runs, the state of the one that saw more is kept', async () => {
     await member('early', 2);
     await member('late');
     const ends = await Promise.all(['late', 'early', 'late', 'early'].map(visit));
@@ -112,7 +112,7 @@ describe('a member that verifies repeatedly', () => {
     expect(JSON.parse(await memory())).toMatchObject({ chains: [{ seals: [{}, {}, { seq: 3 }] }] });
   });
 
-  test('reports that a concurrent run saw another history, and keeps that run’s state file', async () => {
+  test('verify reports that a concurrent run saw another history, and keeps that run’s state file', async () => {
     await member('bank-a');
     await member('other', 3, forked);
     await visit('other');

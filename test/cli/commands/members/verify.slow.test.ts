@@ -19,7 +19,7 @@ const binary = findVersitygw();
 
 if (binary === undefined) {
   describe.skip('a member’s bucket on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('is verified with the member’s own credentials', () => {});
+    test('skipped: verifying a member’s bucket needs versitygw', () => {});
   });
 } else {
   describe('a member’s bucket on versitygw', () => {
@@ -81,7 +81,7 @@ if (binary === undefined) {
       }
     }
 
-    test('is verified with the member’s own credentials, and with nobody else’s', async () => {
+    test('a member’s bucket is verified with the member’s own credentials, and with nobody else’s', async () => {
       const own = await verify('bank-a');
       expect(own.exit).toBe(0);
       expect(own.json()).toMatchObject({ code: 'PROVEN', remembered: { written: true }, heads: [{ seq: 3 }] });
@@ -90,7 +90,7 @@ if (binary === undefined) {
       expect(foreign.json()).toMatchObject({ error: { name: 'VaultUnavailable' } });
     });
 
-    test('is compared with another member’s saved state, and with its manifests if they are readable', async () => {
+    test('a member’s bucket is compared with another member’s saved state, and with its manifests if they are readable', async () => {
       expect((await verify('bank-b')).exit).toBe(0);
       const byFile = await verify('bank-a', '--quick', '--compare', 'bank-b.json');
       expect(byFile.exit).toBe(1);
@@ -99,7 +99,7 @@ if (binary === undefined) {
       for (const { json } of [byFile, byUrl]) expect(json()).toMatchObject({ findings: [{ code: 'HISTORY_FORKED' }] });
     });
 
-    test('fails verification if an object is removed, changed or rolled back', async () => {
+    test('a member’s bucket fails verification if an object is removed, changed or rolled back', async () => {
       await verify('bank-a');
       const client = createS3Client({ ...server, ...(members['bank-a'] && { credentials: members['bank-a'] }) });
       const vault = createS3Vault({ client, bucket: 'bank-a', prefix: prefixOf('bank-a') });

@@ -34,7 +34,7 @@ async function grow(): Promise<void> {
 }
 
 describe('a witness on one machine', () => {
-  test('is listed as a witness, and receives no chain files', async () => {
+  test('a manifests-only member is listed as a witness, and receives no chain files', async () => {
     expect(await filesOf('bank-a')).toEqual([]);
     const { members } = (await cli('members', 'list')).json() as { members: object[] };
     expect(members).toMatchObject([{ chainFiles: false, progress: 1, totals: { files: 0 } }]);
@@ -43,7 +43,7 @@ describe('a witness on one machine', () => {
     }
   });
 
-  test('a separate option verifies everything but the chain files, with its own result code', async () => {
+  test('a witness can verify everything but the chain files, with its own option and result code', async () => {
     const proven = await verify('bank-a', '--no-chain-files', '--remember', 'seen.json');
     expect(proven.exit).toBe(0);
     expect(proven.json()).toMatchObject({ ok: true, code: 'WITHOUT_CHAIN_FILES', remembered: { written: true } });
@@ -64,7 +64,7 @@ describe('a witness on one machine', () => {
     ['a record', 'records', 'RECORD_MISSING'],
     ['the evidence', 'runs', 'EVIDENCE_CHANGED'],
     ['a signature', 'manifests/.sig', 'SIGNATURE_MISSING'],
-  ])('detects the loss of %s', async (_what, where, code) => {
+  ])('a manifests-only member detects the loss of %s', async (_what, where, code) => {
     const [folder = '', ending = ''] = where.split('/');
     const under = join(shareOf('bank-a'), 'chain/consortium', folder);
     const [name = ''] = (await readdir(under)).filter((each) => each.endsWith(ending));
@@ -73,7 +73,7 @@ describe('a witness on one machine', () => {
     expect([found.exit, JSON.stringify(found.json())]).toEqual([1, expect.stringContaining(`"${code}"`)]);
   });
 
-  test('detects a history that was rolled back between runs, or differs from another member’s', async () => {
+  test('a manifests-only member detects a history that was rolled back between runs, or differs from another member’s', async () => {
     await grow();
     const visit = (...args: string[]) => verify('bank-a', '--no-chain-files', ...args);
     expect((await visit('--remember', 'seen.json')).exit).toBe(0);

@@ -32,7 +32,7 @@ describe('after a restore in RDS', () => {
   test.each([
     ['from a backup', []],
     ['to a point in time', ['--at', 'latest']],
-  ])('%s, backups refuse the old instance until the new one is deployed', async (_, choice) => {
+  ])('after a restore %s, backups refuse the old RDS instance until the new one is deployed', async (_, choice) => {
     await using network = await startBank();
     const { stdout } = await restore(network, 'plan.json', ...choice);
     expect(stdout).toMatch(/npx cdk deploy --all[^]*enable the schedule again/);

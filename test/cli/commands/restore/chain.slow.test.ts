@@ -69,7 +69,7 @@ beforeAll(async () => {
 });
 
 describe('restore plan of a chain', () => {
-  test('lists the files from genesis on, the commands, and what the files do not contain', async () => {
+  test('a chain’s restore plan lists the files from genesis on, the commands, and what the files do not contain', async () => {
     const { exit, json, stdout } = await plan('vault', 'plan.json', '--datadir', '/new', '--genesis', 'genesis.json');
     expect([exit, stdout.split('\n').length]).toEqual([0, 2]);
     expect(json()).toMatchObject({
@@ -92,20 +92,23 @@ describe('restore plan of a chain', () => {
     ['1.13.15', '{"config":{"clique":{"period":1}}}', undefined],
     ['1.17.8', '{"config":{"terminalTotalDifficulty":0}}', undefined],
     ['nothing', '{"config":{"ethash":{}}}', 'geth 1.14 and later support only proof of stake'],
-  ])('reports whether geth %s and %s are compatible, and refuses apply before it begins', async (...it) => {
-    const [version, genesis, hazard] = it;
-    await writeFile(join(folder, 'version.json'), genesis);
-    const geth = ['--binary', client.binary, '--genesis', 'version.json'];
-    const env = { TOY_VERSION: version };
-    const { json } = await cli(
-      ['restore', 'plan', ...flags('vault'), '--out', `geth-${version}.json`, '--client', 'geth', ...geth],
-      env,
-    );
-    await rm(join(folder, `geth-${version}.json`), { force: true });
-    const { hazards } = json()['plan'] as { readonly hazards: readonly string[] };
-    const reported = hazards.filter((each) => each.includes('proof of')).join();
-    expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
-  });
+  ])(
+    'a chain’s restore plan reports whether geth %s and %s are compatible, and refuses apply before it begins',
+    async (...it) => {
+      const [version, genesis, hazard] = it;
+      await writeFile(join(folder, 'version.json'), genesis);
+      const geth = ['--binary', client.binary, '--genesis', 'version.json'];
+      const env = { TOY_VERSION: version };
+      const { json } = await cli(
+        ['restore', 'plan', ...flags('vault'), '--out', `geth-${version}.json`, '--client', 'geth', ...geth],
+        env,
+      );
+      await rm(join(folder, `geth-${version}.json`), { force: true });
+      const { hazards } = json()['plan'] as { readonly hazards: readonly string[] };
+      const reported = hazards.filter((each) => each.includes('proof of')).join();
+      expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
+    },
+  );
 
   test('apply refuses a geth version that no longer supports such chains', async () => {
     await writeFile(join(folder, 'clique.json'), '{"config":{"clique":{"period":1}}}');
@@ -143,7 +146,7 @@ describe('restore plan of a chain', () => {
   test.each([
     ['--to', '2026-11-01T00:00:00Z'],
     ['--only', 'participant'],
-  ])('refuses %s, since a chain is restored as a whole', async (...part) => {
+  ])('a chain’s restore plan refuses %s, since a chain is restored as a whole', async (...part) => {
     const { exit, json } = await plan('vault', 'part.json', ...part);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
   });
@@ -159,7 +162,7 @@ describe('restore plan of a chain', () => {
 describe('restore apply of a chain', () => {
   const blocks = () => Buffer.concat(fixture.node.chain.blocks as Uint8Array[]);
 
-  test('imports every block in order into a new folder, joined and decompressed, and checks the head', async () => {
+  test('a chain restore imports every block in order into a new folder, joined and decompressed, and checks the head', async () => {
     await plan('vault', 'good.json');
     const { exit, json } = await apply('good.json', 'restored');
     expect([exit, json()]).toMatchObject([0, { code: 'RESTORED', head: { number: 9, client: 'Toy/v1' } }]);
@@ -169,7 +172,7 @@ describe('restore apply of a chain', () => {
     expect((await client.verbs()).slice(-3)).toEqual(['init', 'import', 'serve']);
   });
 
-  test('with --dry-run checks the plan, the client and the folder, and makes nothing', async () => {
+  test('a chain restore with --dry-run checks the plan, the client and the folder, and creates nothing', async () => {
     const args = [
       '--public-key',
       'public-key.pem',
@@ -193,7 +196,7 @@ describe('restore apply of a chain', () => {
     expect(existsSync(join(folder, 'restored', 'chain.rlp'))).toBe(true);
   });
 
-  test('refuses a folder that is not empty, and does not change it', async () => {
+  test('a chain restore refuses a folder that is not empty, and does not change it', async () => {
     await mkdir(join(folder, 'taken'));
     await writeFile(join(folder, 'taken', 'nodekey'), 'key');
     const before = (await client.verbs()).length;
@@ -203,7 +206,7 @@ describe('restore apply of a chain', () => {
     expect(await client.verbs()).toHaveLength(before);
   });
 
-  test('leaves the folder empty when the client rejects blocks, and shows the client’s message', async () => {
+  test('a chain restore leaves the folder empty when the client rejects blocks, and shows the client’s message', async () => {
     const refused = Buffer.from(fixture.node.chain.blocks[5] ?? []).toString('hex');
     const { exit, json } = await apply('good.json', 'refused', { TOY_REFUSES: refused });
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ImportRefused' } }]);
@@ -215,13 +218,13 @@ describe('restore apply of a chain', () => {
     ['another hash', { TOY_HEAD: JSON.stringify({ number: '0x9', hash: `0x${'ab'.repeat(32)}`, stateRoot: '0x' }) }],
     ['another number', { TOY_HEAD: JSON.stringify({ number: '0x8', hash: '0x', stateRoot: '0x' }) }],
     ['no state', { TOY_STATELESS: '1' }],
-  ])('fails if the client ends with %s', async (_what, env) => {
+  ])('a chain restore fails if the client ends with %s', async (_what, env) => {
     const { exit, json } = await apply('good.json', 'differs', env);
     expect([exit, json()]).toMatchObject([1, { error: { name: 'RestoredChainDiffers' } }]);
     expect(await readdir(join(folder, 'differs'))).toEqual([]);
   });
 
-  test('fails before the client reads a file that differs from the manifest', async () => {
+  test('a chain restore fails before the client reads a file that differs from the manifest', async () => {
     await cp(join(folder, 'vault'), join(folder, 'damaged'), { recursive: true });
     await plan('damaged', 'damaged.json');
     const file = join(folder, 'damaged/chain/consortium/one-block-4-7.rlp.zst');
@@ -235,7 +238,7 @@ describe('restore apply of a chain', () => {
     expect(existsSync(join(folder, 'from-damaged', 'chain.rlp'))).toBe(false);
   });
 
-  test('fails if a file has the same blocks but other bytes than the manifest says', async () => {
+  test('a chain restore fails if a file has the same blocks but other bytes than the manifest says', async () => {
     await cp(join(folder, 'vault'), join(folder, 'packed-anew'), { recursive: true });
     await plan('packed-anew', 'packed-anew.json');
     const file = join(folder, 'packed-anew/chain/consortium/one-block-4-7.rlp.zst');
@@ -251,7 +254,7 @@ describe('restore apply of a chain', () => {
     expect(JSON.stringify(json())).toContain('its SHA-256 is different');
   });
 
-  test('follows the plan if new blocks have arrived, and refuses it if the chain has dropped its blocks', async () => {
+  test('a chain restore follows the plan if new blocks have arrived, and refuses it if the chain has dropped its blocks', async () => {
     await plan('vault', 'before.json');
     fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(2, 1));
     await fixture.run('two');
@@ -264,7 +267,7 @@ describe('restore apply of a chain', () => {
     expect([exit, json()]).toMatchObject([5, { error: { name: 'PlanOutdated' } }]);
   });
 
-  test('an interruption stops the client, and leaves the folder empty', async () => {
+  test('interrupting a chain restore stops the client, and leaves the folder empty', async () => {
     await plan('vault', 'interrupted.json');
     const before = (await client.verbs()).length;
     const args = ['restore', 'apply', 'interrupted.json', '--to', 'interrupted', '--public-key', 'public-key.pem'];
@@ -285,7 +288,7 @@ describe('restore apply of a chain', () => {
     expect(left).toEqual([]);
   });
 
-  test('reports a missing client before anything is created', async () => {
+  test('a chain restore reports a missing client before anything is created', async () => {
     const args = ['restore', 'apply', 'good.json', '--to', 'none', '--public-key', 'public-key.pem'];
     const { exit, json } = await cli([...args, '--genesis', 'genesis.json', '--binary', './no-such-client']);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'ClientMissing' } }]);
@@ -351,7 +354,7 @@ nodes:
     expect(await readdir(join(folder, 'drills'))).toEqual([]);
   });
 
-  test('fails if a record was changed after the backup', async () => {
+  test('a chain’s restore test fails if a record was changed after the backup', async () => {
     const record = join(folder, 'vault/chain/consortium/records/one-block-0-3.rlp.zst.json');
     const text = await readFile(record, 'utf8');
     await writeFile(record, text.replace('"transactions":8', '"transactions":9'));
@@ -361,7 +364,7 @@ nodes:
     expect(JSON.stringify(json()['steps'])).toContain('is not the record that was signed');
   });
 
-  test('the result is unknown if the client does not start', async () => {
+  test('a chain’s restore test gives no verdict if the client does not start', async () => {
     const { exit, json } = await drill({ TOY_HEAD: 'no JSON' });
     expect([exit, json()]).toMatchObject([3, { code: 'DRILL_UNKNOWN', outcome: 'unknown' }]);
   });

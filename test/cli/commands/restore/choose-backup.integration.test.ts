@@ -60,7 +60,7 @@ describe('the backup that a restore chooses', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('is the newest intact one, with a note that its files were not read', async () => {
+  test('restore chooses the newest intact backup, and notes that its files were not read', async () => {
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
       exit: 0,
@@ -71,7 +71,7 @@ describe('the backup that a restore chooses', () => {
     });
   });
 
-  test.each([0, 40, 700])('skips a newest manifest with a flipped bit (byte %i), and says why', async (at) => {
+  test.each([0, 40, 700])('restore skips a newest manifest with a flipped bit (byte %i), and says why', async (at) => {
     await damage('sets/toy-1/manifests/00000003.json', at);
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
@@ -116,7 +116,7 @@ describe('the backup that a restore chooses', () => {
     expect(await cli(['plan', '--out', 'late.json', '--set', '3', '--accept', 'old'], now)).toMatchObject({ exit: 0 });
   });
 
-  test('extracts one file with a warning, even if the newest manifest is damaged', async () => {
+  test('restore extracts one file with a warning, even if the newest manifest is damaged', async () => {
     await damage('sets/toy-1/manifests/00000003.json');
     const { exit, json, stderr } = await cli(['--only', 'app', '--to', 'app.bin']);
     expect({ exit, ...json() }).toMatchObject({ exit: 0, set: 'toy-1/2' });
@@ -203,7 +203,7 @@ describe('a file of secrets', () => {
     yield Buffer.from('whole');
   }
 
-  test('gets its final name only when complete, and only its owner can read it', async () => {
+  test('an extracted secret file gets its final name only when complete, and only its owner can read it', async () => {
     const look = async () => {
       const [only, ...others] = await readdir(folder);
       expect([only, others]).toEqual([expect.stringMatching(/^secret\.unfinished-/), []]);
@@ -216,7 +216,7 @@ describe('a file of secrets', () => {
     await rm(folder, { recursive: true });
   });
 
-  test('leaves nothing behind on failure or abort', async () => {
+  test('extracting a secret file leaves nothing behind on failure or abort', async () => {
     const failing = pieces(() => Promise.reject(new RangeError('damaged')));
     await expect(writeSecretFile(path(), failing, signal)).rejects.toThrow('damaged');
     await expect(writeSecretFile(path(), pieces(), AbortSignal.abort(new Error('enough')))).rejects.toThrow('enough');
@@ -224,7 +224,7 @@ describe('a file of secrets', () => {
     await rm(folder, { recursive: true });
   });
 
-  test('never replaces another file, even one that was created meanwhile', async () => {
+  test('an extracted secret file never replaces another file, even one that was created meanwhile', async () => {
     const meanwhile = pieces(() => writeFile(path(), 'another'));
     await expect(writeSecretFile(path(), meanwhile, signal)).rejects.toMatchObject({ name: 'FileExists' });
     await expect(writeSecretFile(path(), pieces(), signal)).rejects.toMatchObject({ name: 'FileExists' });

@@ -68,7 +68,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   });
   afterEach(() => rm(folder, { recursive: true }));
 
-  test('chooses older backups instead of unreadable ones, unless the whole vault is unreadable', async () => {
+  test('restore plan --lost chooses older backups instead of unreadable ones, unless the whole vault is unreadable', async () => {
     const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));
     const configured = listConfiguredDatabasesWithInvariants(ctx);
@@ -105,7 +105,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
     await expect(chosen(() => true)).rejects.toThrow(VaultUnavailable);
   });
 
-  test('replaces damaged backups with the newest intact one for each database', async () => {
+  test('restore plan --lost replaces damaged backups with the newest intact one for each database', async () => {
     expect(await plan('--out', 'good')).toMatchObject({ exit: 0, parts: [{ chosen: 'bank/3' }, { chosen: 'bank/3' }] });
     const again = ['restore', 'plan', '--lost', 'bank', '--public-key', 'own.pem', '--out', 'good'];
     const refused = await runCli(again, { cwd: folder, now: () => new Date('2026-11-02T00:00:00Z') });

@@ -119,7 +119,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a plan that names that backup warns, also in its runbook', async () => {
+  test('a plan for a backup that is ahead of its sequencer’s warns, also in its runbook', async () => {
     const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,
@@ -129,13 +129,13 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect(await readFile(join(folder, 'restore-bank-2.md'), 'utf8')).toContain(warning);
   });
 
-  test('the problem is reported even if the config lacks the sequencer', async () => {
+  test('a backup that is ahead of its sequencer’s is reported even if the config lacks the sequencer', async () => {
     await writeConfig({ bank: ['participant'] });
     expect((await plan('--json')).json()).toMatchObject({ set: 'bank/1' });
     expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
   });
 
-  test('the printed command for that sequencer works with this config', async () => {
+  test('the printed command to plan a sequencer that is not in the config works', async () => {
     await writeConfig({ bank: ['participant'] });
     const [, printed = ''] = /`ledgerhold (restore plan --set sync.*?)`/.exec((await plan()).stdout) ?? [];
     const { json } = await runCli([...printed.split(' '), '--json'], { cwd: folder, now: () => new Date(clock) });

@@ -58,21 +58,24 @@ describe('a validator with both databases on one server in RDS', () => {
     ['rds', 'plan.json', ['--at', 'latest', '--out', 'plan.json']],
     ['rds', 'lost/validator-1.json', ['--lost', 'validator', '--out', 'lost']],
     ['rdsCluster', 'lost/validator-1-log.json', ['--lost', 'validator', '--at', 'latest', '--out', 'lost']],
-  ])('in %s gets one snapshot, and %s of %j makes one new server', async (source, file, choice) => {
-    await using network = await startValidator(source);
-    expect(countCalls(network, /^CreateDB(Cluster)?Snapshot$/)).toBe(1);
-    expect(await network.cli('verify', '--deep')).toMatchObject({ exit: 0 });
-    expect(await network.cli('restore', 'plan', ...choice)).toMatchObject({ exit: 0 });
-    const { copies } = (await network.cli('restore', 'apply', file, '--fenced', '--json')).json();
-    expect(countCalls(network, /^RestoreDB/)).toBe(1);
-    const [first] = copies as { readonly identifier: string }[];
-    expect(copies).toMatchObject([
-      { component: 'participant', old: 'ledger' },
-      { component: 'validator-app', identifier: first?.identifier },
-    ]);
-  });
+  ])(
+    'two databases on one RDS server in %s get one snapshot, and %s of %j makes one new server',
+    async (source, file, choice) => {
+      await using network = await startValidator(source);
+      expect(countCalls(network, /^CreateDB(Cluster)?Snapshot$/)).toBe(1);
+      expect(await network.cli('verify', '--deep')).toMatchObject({ exit: 0 });
+      expect(await network.cli('restore', 'plan', ...choice)).toMatchObject({ exit: 0 });
+      const { copies } = (await network.cli('restore', 'apply', file, '--fenced', '--json')).json();
+      expect(countCalls(network, /^RestoreDB/)).toBe(1);
+      const [first] = copies as { readonly identifier: string }[];
+      expect(copies).toMatchObject([
+        { component: 'participant', old: 'ledger' },
+        { component: 'validator-app', identifier: first?.identifier },
+      ]);
+    },
+  );
 
-  test('counts once in the quota, and in the cost', async () => {
+  test('a server with two databases counts once in the snapshot quota and in the cost', async () => {
     await using network = await startValidator();
     const readPlan = async () => (await network.cli('plan')).stdout;
     await network.editConfig('encryption: none', 'encryption: none\nretention: { keepLast: 9 }');
@@ -109,7 +112,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('the snapshot is copied once, and both databases are restored from that copy', async () => {
+  test('a snapshot of two databases is copied once, and both databases are restored from that copy', async () => {
     await using network = await startValidator();
     const { vault, rds, now } = network;
     const there = createFakeRds({ now, ...SECOND_LOCATION });

@@ -36,7 +36,7 @@ describe('restore plan after the loss of a Region', () => {
   const cli = (...args: readonly string[]) =>
     fixture.network.cli(['restore', ...args, '--config', 'there.yaml', '--public-key', 'public-key.pem']);
 
-  test('lists all missing config settings at once, and writes nothing', async () => {
+  test('a plan after losing a Region lists all missing config settings at once, and writes nothing', async () => {
     await fixture.lose();
     const refused = await cli('plan', '--node', 'bank', '--out', 'refused.json', '--json');
     expect(refused).toMatchObject({ exit: 2 });
@@ -47,7 +47,7 @@ describe('restore plan after the loss of a Region', () => {
     await expect(readFile(join(fixture.network.folder, 'refused.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('plans the newest backup whose copies are complete, and restores these in the other Region', async () => {
+  test('after losing a Region, the newest completely copied backup is restored in the other Region', async () => {
     await fixture.lose(NAMES);
     const planned = await cli('plan', '--node', 'bank');
     expect(planned).toMatchObject({ exit: 0 });
@@ -82,7 +82,7 @@ describe('restore plan after the loss of a Region', () => {
     });
   });
 
-  test('plans all nodes from copies', async () => {
+  test('after losing a Region, all nodes are planned from their copies', async () => {
     await fixture.lose(NAMES);
     const { exit, json } = await cli('plan', '--lost', 'sync', 'bank', '--out', 'lost', '--json');
     expect({ exit, json: json() }).toMatchObject({

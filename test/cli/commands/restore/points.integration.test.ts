@@ -29,7 +29,7 @@ describe('restore plan --at', () => {
 
   const plan = (args: readonly string[], off = 0) => planned(network, args, off);
 
-  test('restores a node to the latest time that all of its logs reach, its app first', async () => {
+  test('a point-in-time plan picks the latest time that all of a node’s logs reach, with its app first', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
     expect(stdout).toContain(`Restore of bank to ${formatIsoSeconds(latest - 60_000)}`);
@@ -40,7 +40,7 @@ describe('restore plan --at', () => {
     ]);
   });
 
-  test('rolls back every node that reads from a lost sequencer, each to before its source', async () => {
+  test('a point-in-time plan rolls back every node that reads from a lost sequencer, each to before its source', async () => {
     const { exit, json } = await plan(['--lost', 'sync/sequencer', '--at', 'latest', '--apart', '30', '--out', 'lost']);
     const at = (before: number) => ({ choice: { kind: 'time', at: formatIsoSeconds(latest - before) } });
     expect({ exit, json }).toMatchObject({
@@ -55,7 +55,7 @@ describe('restore plan --at', () => {
     expect(runbook).toContain('--undo');
   });
 
-  test('leaves the synchronizer as it is if only its reader is lost', async () => {
+  test('a point-in-time plan leaves the synchronizer as it is if only its reader is lost', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', formatIsoSeconds(latest - HOUR), '--out', 'bank']);
     const stay = { choice: { kind: 'stay' } };
     const time = { choice: { kind: 'time' } };
@@ -68,7 +68,7 @@ describe('restore plan --at', () => {
     ['no time', ['--at', 'yesterday'], 0, 2, 'UsageError', 'is not a date'],
     ['distances without a time', ['--apart', '30'], 0, 2, 'UsageError', '--apart needs --at'],
     ['a clock an hour off', ['--at', 'latest'], HOUR, 5, 'ClockOff', '60 minutes ahead of'],
-  ])('refuses %s, and writes nothing', async (_, args, off, exit, name, message) => {
+  ])('a point-in-time plan refuses %s, and writes nothing', async (_, args, off, exit, name, message) => {
     for (const what of [
       ['--node', 'bank'],
       ['--lost', 'bank'],

@@ -84,7 +84,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     return rows.map(({ datname }) => datname);
   };
 
-  test('restores the node when its lines are pasted into a shell in order', async () => {
+  test('the printed plan restores the node when its lines are pasted into a shell in order', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out "my plan.json" --identity identity.txt');
     expect(stdout).toContain("PARTICIPANT_DB_NAME=participant MIGRATION_ID='' IMAGE_TAG=0.7.4 docker compose up -d");
     await fixture.network.halt();
@@ -115,14 +115,14 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     expect(await databases()).toEqual(['participant', 'validator']);
   });
 
-  test('its comments contain nothing that a shell without comment support would run', async () => {
+  test('the printed plan’s comments contain nothing that a shell without comment support would run', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out another.json');
     const comments = stdout.split('\n').filter((line) => line.startsWith('  #'));
     expect(comments.length).toBeGreaterThan(5);
     for (const line of comments) expect(line.slice(3)).not.toMatch(/[`'"$;&|<>()\\]/);
   });
 
-  test('can be made while the node is down, and says what it could not query', async () => {
+  test('a restore plan can be made while the node is down, and says what it could not query', async () => {
     await shell(`cd "it's splice" && ./stop.sh`);
     const { stdout } = await shell('ledgerhold restore plan --out down.json');
     expect(stdout).toContain('participant: database participant on');

@@ -119,7 +119,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(steps.map(({ run }) => run).join()).toMatch(/raft\.removePeer.*raft\.addPeer.*--raftjoinexisting/);
   });
 
-  test('legacy IBFT ends with the network’s own rules, whether by apply, by hand or from a plan with only the import’s genesis', async () => {
+  test('a restored legacy IBFT chain ends up with the network’s own rules, by apply, by hand or from an older plan', async () => {
     await backUp({ istanbul: { epoch: 50 } });
     const { steps, start: _, networkGenesis: __, ...older } = await plan('--datadir', 'by-hand');
     expect(await apply()).toMatchObject({ exit: 0 });

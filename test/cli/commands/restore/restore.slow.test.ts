@@ -56,7 +56,7 @@ describeHere('restore and restore test from the command line', () => {
     [['restore', 'apply', 'identity.txt'], 2, 'PLAN_UNREADABLE'],
     [['restore', 'apply', 'absent.json'], 2, 'USAGE_ERROR'],
     [['drill'], 2, 'IDENTITY_NEEDED'],
-  ])('%j exits with %i', async (args, status, code) => {
+  ])('the restore command %j exits with %i', async (args, status, code) => {
     const result = await cli(args);
     expect([result.status, result.json.code]).toEqual([status, code]);
     expect(existsSync(join(fixture.folder, 'x'))).toBe(false);
@@ -213,7 +213,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await two('apply', 'changed.json', '--fenced')).toMatchObject(missing);
   });
 
-  test('the participant may follow by itself once the app was restored from the same backup', async () => {
+  test('a participant can be restored on its own once its app was restored from the same backup', async () => {
     const restore = async (only: string) => {
       const planned = await cli(['restore', 'plan', '--only', only, '--out', `${only}.json`]);
       if (planned.status !== 0) return planned;

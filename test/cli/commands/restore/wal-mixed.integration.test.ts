@@ -54,7 +54,7 @@ describe('databases in RDS and on self-hosted servers', () => {
   });
   afterAll(async () => network[Symbol.asyncDispose]());
 
-  test('one plan restores them to points in time in the right order', async () => {
+  test('one plan restores RDS and self-hosted databases to points in time, in the right order', async () => {
     await configure([logged('mediator'), logged('sequencer')], [inRds('app'), inRds('participant')]);
     const { exit, json } = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'both');
     expect(exit).toBe(0);
@@ -91,7 +91,7 @@ describe('databases in RDS and on self-hosted servers', () => {
       { app: 0, participant: 0, mediator: 0, sequencer: 60 },
     ],
     [
-      'of one node may have both',
+      'of one node may be in RDS and self-hosted',
       { sync: [inRds('mediator'), logged('sequencer')], bank: [inRds('app'), logged('participant')] },
       { app: -120, participant: -60, mediator: -60, sequencer: 0 },
     ],
@@ -105,13 +105,13 @@ describe('databases in RDS and on self-hosted servers', () => {
       { sync: [inRds('mediator'), own('sequencer')], bank: [logged('app'), logged('participant')] },
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],
-  ])('%s', async (_, { sync, bank }, expected) => {
+  ])('a point-in-time plan across RDS and self-hosted servers: databases %s', async (_, { sync, bank }, expected) => {
     await configure(sync, bank);
     const { exit, json } = await plan('--lost', 'sync/sequencer', 'bank/app', '--at', 'latest', '--out', randomUUID());
     expect({ exit, parts: partsIn(json) }).toEqual({ exit: 0, parts: expected });
   });
 
-  test('surviving databases are rolled back too, even if they do not answer', async () => {
+  test('a point-in-time plan also rolls back surviving databases, even if they do not answer', async () => {
     await configure([inRds('mediator'), 'sequencer: { rdsCluster: db-sequencer }'], [own('app'), own('participant')]);
     const back = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'silent');
     expect(back.exit).toBe(0);

@@ -131,7 +131,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
   }, TIMEOUT);
 
   test(
-    'restores the last commit of a stopped node, and then everything before a gap on the new timeline',
+    'the runbook restores a stopped node to its last commit, and then up to a gap in the new timeline',
     async () => {
       await archiveCommit('a');
       // Its records cross pages and files.

@@ -88,7 +88,7 @@ ${more}`,
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('an unknown key changes nothing', async () => {
+  test('a key rotation with an unknown key changes nothing', async () => {
     expect(await json('rotation', 'begin', '--key', NEW_KEY)).toMatchObject({
       exit: 2,
       code: 'KEY_NOT_FOUND',
@@ -97,7 +97,7 @@ ${more}`,
     expect(await setsNow()).toBe(0);
   });
 
-  test('answers SAFE_TO_REVOKE once both vaults have the new key, until the node gets another', async () => {
+  test('a key rotation answers SAFE_TO_REVOKE once both vaults have the new key, until the node gets another', async () => {
     expect(await json('rotation', 'status')).toMatchObject({ exit: 1, code: 'NO_ROTATION' });
     await addKey(NEW_KEY);
     const begun = await json('rotation', 'begin', '--key', `${NEW_KEY.slice(0, 16)}...`);
@@ -122,7 +122,7 @@ ${more}`,
     expect(stdout).toContain(`node-1/1 lacks keys that participant has got since: ${another}.`);
   });
 
-  test('warns if the vault suggests that the key is not new', async () => {
+  test('a key rotation warns if the vault suggests that the key is not new', async () => {
     await config('first.yaml');
     const text = await readFile(join(cwd, 'first.yaml'), 'utf8');
     await writeFile(join(cwd, 'first.yaml'), text.replace('./vault', './first').replace('./second', './first-copy'));
@@ -130,7 +130,7 @@ ${more}`,
     expect([exit, stderr]).toEqual([0, expect.stringContaining(`it is not known whether ${SIGNING} is new`)]);
   });
 
-  test('warns of a key that is not new, and records which KMS keys the backup needs', async () => {
+  test('a key rotation warns of a key that is not new, and records which KMS keys the backup needs', async () => {
     const arn = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     await inParticipant(`INSERT INTO common_kms_metadata_store VALUES ('1220${'7c'.repeat(32)}', '${arn}', 0, NULL)`);
     const { exit, stdout, stderr } = await cli(['rotation', 'begin', '--key', SIGNING]);
@@ -146,7 +146,7 @@ ${more}`,
     ]);
   });
 
-  test('neither waits for another run nor starts during one', async () => {
+  test('a key rotation neither waits for another run nor starts during one', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
     const run = buildToyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
     await createToySteps({ vault, keys: generateKeys(), now: () => new Date() }, run).claim();
@@ -165,7 +165,7 @@ ${more}`,
     expect(await setsNow()).toBe(before);
   });
 
-  test('is not safe while the second vault lacks the backup, and is once it has it', async () => {
+  test('revoking the old key is not safe until the second vault has the new backup', async () => {
     await writeFile(join(cwd, 'occupied'), 'a file');
     await config('behind.yaml', './occupied/second');
     const behind = await json('rotation', 'begin', '--key', SIGNING, '--config', 'behind.yaml');
@@ -184,7 +184,7 @@ ${more}`,
     });
   });
 
-  test('asks which node is meant where two have the key', async () => {
+  test('a key rotation asks which node is meant where two have the key', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query('CREATE DATABASE twin TEMPLATE participant');
     await admin.end();
@@ -200,7 +200,7 @@ ${more}`,
     });
   });
 
-  test.each(['12', 'abc', '1220'])('refuses %j, which is no fingerprint', async (key) => {
+  test.each(['12', 'abc', '1220'])('a key rotation rejects %j as an invalid fingerprint', async (key) => {
     expect(await json('rotation', 'begin', '--key', key)).toMatchObject({ exit: 2, code: 'USAGE_ERROR' });
   });
 });

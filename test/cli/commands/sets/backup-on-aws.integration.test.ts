@@ -37,7 +37,7 @@ async function play(execution: FakeExecution): Promise<void> {
 }
 
 describe('backup of a node that is deployed', () => {
-  test('starts an execution, shows its states, and prints the backup like the local command', async () => {
+  test('backing up a deployed node starts an execution, shows its states, and prints the result like a local run', async () => {
     on.fake.onStart = play;
     const { exit, json, stderr } = await cli(['backup', '--slot', 'before-upgrade', '--reason', 'pre-upgrade']);
     expect(json()).toMatchObject({
@@ -63,7 +63,7 @@ describe('backup of a node that is deployed', () => {
     });
   });
 
-  test('reports a scheduled time that is already backed up, and exits with 4 if it is running', async () => {
+  test('backup on AWS reports a scheduled time that is already backed up, and exits with 4 if it is running', async () => {
     on.fake.onStart = play;
     await cli(['backup', '--slot', 'a']);
     expect((await cli(['backup', '--slot', 'a'])).json()).toMatchObject({ code: 'ALREADY_SEALED', set: 'toy-1/1' });
@@ -89,7 +89,7 @@ describe('backup of a node that is deployed', () => {
     expect((failed.json()['error'] as { remedy: string }).remedy).not.toBe('');
   });
 
-  test('fails if the stack backed up another instance than the config names', async () => {
+  test('backup on AWS fails if the stack backed up another instance than the config names', async () => {
     const playOn = (instance: string) => async (execution: FakeExecution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       steps.ports.captures.source = () => ({ kind: 'rds', at: `rds:instance:${instance}` });
@@ -109,7 +109,7 @@ describe('backup of a node that is deployed', () => {
     expect((await cli(['backup', '--slot', 'b'])).exit).toBe(0);
   });
 
-  test('warns, and exits with 0, if it can read manifests but no receipts', async () => {
+  test('backup on AWS warns, and exits with 0, if it may read manifests but not receipts', async () => {
     on.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);
@@ -146,7 +146,7 @@ describe('backup of a node that is deployed', () => {
     expect(on.fake.log).not.toContain('StopExecution');
   });
 
-  test('rejects an invalid --slot before any AWS call', async () => {
+  test('backup on AWS rejects an invalid --slot before any AWS call', async () => {
     expect((await cli(['backup', '--slot', 'no slot'])).exit).toBe(2);
     expect(on.fake.log).toEqual([]);
   });
@@ -203,7 +203,7 @@ describe('status of a node that is deployed', () => {
     await backup;
   };
 
-  test('shows the running backup, its start and its step, and nothing once it has ended', async () => {
+  test('status on AWS shows the running backup, its start and its step, and nothing once it has ended', async () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
@@ -217,7 +217,7 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
   });
 
-  test('reports a dead execution as failed, even while its lease is valid', async () => {
+  test('status on AWS reports a dead execution as failed, even while its lease is valid', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
       execution.end('ABORTED');
@@ -229,7 +229,7 @@ describe('status of a node that is deployed', () => {
     });
   });
 
-  test('does not treat a run as dead just because it is not listed yet', async () => {
+  test('status on AWS does not treat a run as dead just because it is not listed yet', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });
@@ -237,7 +237,7 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({ inProgress: { run: 's1', step: 'claimed' }, running: [{ slot: 's1' }] });
   });
 
-  test('uses only the vault if Step Functions cannot be queried, and says so', async () => {
+  test('status on AWS uses only the vault if Step Functions cannot be queried, and says so', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });

@@ -24,7 +24,7 @@ describeHere('backup of a running validator', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('stores a backup that verifies, and does not repeat it for the same scheduled time', async () => {
+  test('backup stores a result that verifies, and does not repeat it for the same scheduled time', async () => {
     const first = await cli(['backup', '--slot', '2026-11-21T10:00:00+01:00', '--reason', 'pre-upgrade']);
     expect(first.json).toMatchObject({
       ok: true,
@@ -40,7 +40,7 @@ describeHere('backup of a running validator', () => {
     expect(doctor.json).toMatchObject({ ok: true, code: 'HEALTHY' });
   });
 
-  test('finishes with a warning, on stderr and in the JSON, if Scan is unreachable', async () => {
+  test('backup finishes with a warning, on stderr and in the JSON, if Scan is unreachable', async () => {
     const yaml = fixture.yaml.replace('    identities:', '    scan: http://127.0.0.1:9\n    identities:');
     const outcome = await cli(['backup', '--slot', 'scan-away', '--config', await fixture.config('scan.yaml', yaml)]);
     expect(outcome.json).toMatchObject({ ok: true, code: 'SEALED' });
@@ -110,7 +110,7 @@ describeHere('backup of a running validator', () => {
     expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
   });
 
-  test('refuses a participant whose id differs from the registered one', async () => {
+  test('backup refuses a participant whose id differs from the registered one', async () => {
     const yaml = fixture.yaml.replace(
       'protocol: splice',
       `protocol: splice\n    participant: PAR::other::1220${'0'.repeat(64)}`,
@@ -151,7 +151,7 @@ describeHere('backup of a running validator', () => {
     expect((await cli(['verify'])).status).toBe(3);
   });
 
-  test('without encryption it warns each time', async () => {
+  test('backup warns on every run if encryption is off', async () => {
     const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
     const result = await cli(['backup', '--config', await fixture.config('clear.yaml', yaml)]);
     expect(result.status).toBe(0);

@@ -51,7 +51,7 @@ nodes:
     await writeFile(join(folder, 'replica-state.json'), JSON.stringify({ ...text, holder }));
   }
 
-  test('is not contacted by a second backup or by `doctor`, which say who stopped it', async () => {
+  test('a node that a backup has stopped is not contacted by a second backup or `doctor`, which say who stopped it', async () => {
     await note(createLeaseHolderId());
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');
@@ -73,7 +73,7 @@ nodes:
     expect((await cli('serve', '--once')).stderr).toMatch(/RUN_FAILED.*LeftStopped: replica DOES NOT RUN/);
   });
 
-  test('a node that does not start again is reported at the end', async () => {
+  test('a node that fails to restart after a backup is reported at the end of the run', async () => {
     await note(null);
     const { stderr } = await cli('backup');
     expect(stderr.split('\n').findLast((line) => line.startsWith('LeftStopped'))).toContain(

@@ -47,7 +47,7 @@ ${ROLES.map(component).join('\n')}
     runCli([...args, '--json'], { cwd, env: { ...process.env, ...env }, now: () => new Date(now) });
   const filesOf = (set: string) => ROLES.map((role) => `${role}=${set}-${role}.dump`);
 
-  test('imports correctly ordered dumps as a verified backup, dated like the dumps', async () => {
+  test('import stores correctly ordered dumps as a verified backup, dated like the dumps', async () => {
     const done = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('a'));
     expect(done.json()).toMatchObject({ code: 'SEALED', set: 'sync/1' });
     const status = await cli('2026-11-22T08:00:00Z', 'status');
@@ -63,7 +63,7 @@ ${ROLES.map(component).join('\n')}
     expect(late.json()).toMatchObject({ code: 'PLANNED', plan: { accepted: [{ hazard: 'old' }] } });
   });
 
-  test('imports a Splice validator’s dumps of any age, and later ones after them', async () => {
+  test('import accepts a Splice validator’s dumps of any age, and newer ones after them', async () => {
     const [own = ''] = JSON.parse(readFileSync(join(cwd, 'positions.json'), 'utf8')).a.participant.common_node_id;
     await using validator = await serve((_request, response) =>
       response.end(JSON.stringify({ ...buildIdentitiesDump(), id: `PAR::${own}` })),
@@ -88,7 +88,7 @@ ${ROLES.map(component).join('\n')}
     expect(await importedAt('2026-11-30T08:00:00Z')).toMatchObject({ set: 'sync/2' });
   });
 
-  test('imports plain SQL dated by file name, option or file time, but not a copy of an older state', async () => {
+  test('import dates plain SQL by file name, option or file time, and rejects a copy of an older state', async () => {
     const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
     writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replaceAll(/ +(?:mediator|sequencer):.*\n/g, ''));
     const named = 'participant-2026-11-21T09:00:00+01:00.dump';
@@ -114,7 +114,7 @@ ${ROLES.map(component).join('\n')}
     expect(later.json()).toMatchObject({ code: 'SEALED' });
   });
 
-  test('refuses dumps that were taken in the wrong order', async () => {
+  test('import refuses dumps that were taken in the wrong order', async () => {
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...filesOf('b'));
     expect({ exit: refused.exit, code: refused.json()['code'] }).toEqual({ exit: 1, code: 'ORDER_VIOLATED' });
     expect(refused.stdout).toContain('Try an older dump of the node that is ahead');
@@ -123,7 +123,7 @@ ${ROLES.map(component).join('\n')}
     expect(existsSync(join(cwd, 'vault/leases'))).toBe(false);
   });
 
-  test('imports nothing if any dump is unreadable', async () => {
+  test('import stores nothing if any dump is unreadable', async () => {
     const files = filesOf('a').with(2, 'sequencer=nowhere.dump');
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...files);
     expect([refused.exit, refused.json()['code']]).toEqual([2, 'FILE_UNREADABLE']);
@@ -137,7 +137,7 @@ ${ROLES.map(component).join('\n')}
     ['a folder without a dump', [...filesOf('a').slice(1), 'participant=.'], 3, /folder without toc.dat/],
     ['a time to come', [...filesOf('a'), '--dumped-at', '2027-01-01'], 2, /in the future/],
     ['a file that is cut off', [...filesOf('a').slice(1), 'participant=cut.dump'], 1, /damaged/],
-  ])('names %s, and makes no backup', async (_, words, exit, message) => {
+  ])('import reports %s, and makes no backup', async (_, words, exit, message) => {
     writeFileSync(join(cwd, 'cut.dump'), readFileSync(join(cwd, 'a-participant.dump')).subarray(0, -5000));
     const refused = await cli('2026-11-22T07:00:00Z', 'import', ...words);
     expect({ exit: refused.exit, printed: JSON.stringify(refused.json()) }).toEqual({

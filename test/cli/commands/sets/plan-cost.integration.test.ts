@@ -82,7 +82,7 @@ async function setOf(gibibytes: number): Promise<void> {
 }
 
 describe('the cost that plan prints', () => {
-  test('is itemized for the network’s config, with its assumptions and the source of the prices', async () => {
+  test('the cost estimate is itemized for the network’s config, with its assumptions and the source of the prices', async () => {
     const cost = await planned();
     expect(cost.lines.map(({ what }) => what)).toEqual([
       'Step Functions',
@@ -103,7 +103,7 @@ describe('the cost that plan prints', () => {
     expect(stdout).toMatch(/A month on AWS {2}about \$\d+\.\d\d; of it the runs themselves \$0\.\d\d/);
   });
 
-  test('takes the sizes of databases from the newest backup, and follows retention and schedule', async () => {
+  test('the cost estimate takes the sizes of databases from the newest backup, and follows retention and schedule', async () => {
     await setOf(400);
     await editConfig((text) => `${text}retention: { keepLast: 1 }\n`);
     const cost = await planned();
@@ -115,12 +115,12 @@ describe('the cost that plan prints', () => {
     expect(lineOf(await planned(), 'Step Functions')).toMatchObject({ how: expect.stringContaining('of 720 runs') });
   });
 
-  test('is absent where nothing is on AWS', async () => {
+  test('plan prints no cost estimate if nothing is on AWS', async () => {
     await editConfig((text) => text.replace(/^aws:.*\n/m, ''));
     expect(await planned()).toBeNull();
   });
 
-  test('uses the given prices, and refuses invalid ones', async () => {
+  test('the cost estimate uses the given prices, and refuses invalid ones', async () => {
     await writeFile(join(on.cwd, 'prices.json'), '{ "kmsPerKeyMonth": 100 }');
     const cost = await planned('--prices', 'prices.json');
     expect(lineOf(cost, 'KMS')?.dollars).toBeGreaterThanOrEqual(400);
@@ -152,7 +152,7 @@ members:
     readonly lines: readonly (Sums & { readonly what: string; readonly payer: string; readonly how: string })[];
   }
 
-  test('covers each member with an AWS bucket: the history once, and a month of runs like the newest', async () => {
+  test('the cost estimate covers each member with an AWS bucket: the history once, and a month of runs', async () => {
     await using chain = await startChainCli(24);
     await chain.configure(REST);
     const membersOf = async (...args: string[]) =>

@@ -77,7 +77,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is exported, then its private payloads are backed up, verified, and sent to no member', async () => {
+  test('a chain with Tessera is exported, then its private payloads are backed up, verified, and sent to no member', async () => {
     for (let n = 0; n < 20; n++) await oneBlock();
     const first = await cli('backup', '--slot', 'one');
     expect(first.json()).toMatchObject({
@@ -125,7 +125,7 @@ nodes:
     });
   });
 
-  test('keeps the chain’s backup if the database fails, and a retry adds the payloads', async () => {
+  test('if the Tessera dump fails, the chain’s backup stays, and a retry adds the payloads', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     await client.query('ALTER TABLE encrypted_transaction RENAME TO away');
     await client.query('ALTER TABLE encrypted_raw_transaction RENAME TO away_too');
@@ -141,13 +141,13 @@ nodes:
     });
   });
 
-  test('is unverified if Tessera has no payloads at all', async () => {
+  test('a backup is marked unverified if Tessera has no payloads at all', async () => {
     const unproven = await cli('backup');
     expect(unproven.exit).toBe(3);
     expect(unproven.json()).toMatchObject({ code: 'SEALED_UNPROVEN', payloads: { verdict: 'unknown' } });
   });
 
-  test('payloads are backed up only after their blocks, and are refused alone', async () => {
+  test('private payloads are backed up only after their chain’s blocks, never on their own', async () => {
     await oneBlock();
     const refused = await cli('backup', '--node', 'consortium-tessera');
     expect(refused.exit).toBe(5);

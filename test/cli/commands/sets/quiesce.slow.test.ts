@@ -118,7 +118,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('has all databases as of the stop, and restarts the writers during the dumps', async () => {
+  test('a quiesced backup has all databases as of the stop, and restarts the writers during the dumps', async () => {
     expect(await writes()).toBe(true);
     const { exit, stdout, stderr } = await cli('backup');
     expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Backup node-1/'), expect.anything()]);
@@ -135,7 +135,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect((await cli('verify', '--deep')).exit).toBe(0);
   });
 
-  test('makes no backup if somebody else may still write, and starts the writers again', async () => {
+  test('a quiesced backup fails if another client may still write, and restarts the writers', async () => {
     const before = await setsOf(cli);
     const other = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const result = (await cli('backup', '--json')).json();
@@ -231,7 +231,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       await origin?.[Symbol.asyncDispose]();
     });
 
-    test('takes one snapshot with verified positions, and restores it once', async () => {
+    test('a quiesced backup of one RDS instance takes one snapshot with verified positions, and restores it once', async () => {
       const made = created();
       const { exit, stdout, stderr } = await inRds('backup');
       const set = /Backup node-1\/(\d+)/.exec(stdout)?.[1];
@@ -259,7 +259,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
         },
         /1 row was changed/,
       ],
-    ])('makes no backup if a writer comes while RDS makes the snapshot, and %s', async (_what, write, why) => {
+    ])('a quiesced backup fails if a writer connects during the RDS snapshot, and %s', async (_what, write, why) => {
       const before = await setsOf(inRds);
       isFinished = false;
       const written = duringSnapshot(write);
@@ -283,7 +283,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       expect(await writes()).toBe(true);
     });
 
-    test('deletes the snapshot together with its backup', async () => {
+    test('retention deletes an RDS snapshot together with its backup', async () => {
       const before = snapshots();
       expect(await inRds('backup')).toMatchObject({ exit: 0 });
       const [made = ''] = snapshots().filter((each) => !before.includes(each));

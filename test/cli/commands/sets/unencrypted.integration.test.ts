@@ -19,7 +19,7 @@ async function planned() {
   };
 }
 
-test('`encryption: none` is a danger for a locally backed-up node, but not for one on AWS', async () => {
+test('`encryption: none` is reported as dangerous for a locally backed-up node, but not for one on AWS', async () => {
   expect(await planned()).toEqual({ encrypted: 'by the key of the deployed stack', warnings: [] });
   const file = join(on.cwd, 'ledgerhold.yaml');
   await writeFile(

@@ -23,13 +23,13 @@ describe('a vault on the node’s own host', () => {
   const warned = async (host: string, config = folder) =>
     (await listNodeConfigRisks(config, nodeAt(host), own)).length === 1;
 
-  test('causes a warning if the database is at any address of this machine', async () => {
+  test('doctor warns if the vault and the database are both on this machine, whatever the address', async () => {
     for (const host of ['localhost', '127.0.0.1', '192.0.2.7', '[2001:db8::7]']) expect(await warned(host)).toBe(true);
     expect(await warned('192.0.2.8')).toBe(false);
     expect(await warned('192.0.2.8', loaded({ vault: { folder: '/tmp' } }))).toBe(false);
   });
 
-  test('includes a local S3 server, and is harmless with a second vault elsewhere', async () => {
+  test('a local S3 server counts as a vault on the node’s host, which is fine with a second vault elsewhere', async () => {
     const s3 = (endpoint: string) => ({ s3: { bucket: 'b', endpoint } });
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.7:9000') }))).toBe(true);
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.8:9000') }))).toBe(false);
@@ -48,7 +48,7 @@ describe('doctor’s check of Scan', () => {
     return ledgerChecks.find(({ id }) => id === 'scan')?.run(context) ?? [];
   };
 
-  test('prints Scan’s answer', async () => {
+  test('doctor prints the answer of Splice’s Scan service', async () => {
     const sequencers = [{ migrationId: 4, synchronizerSerial: 1 }];
     const answers: Record<string, unknown> = {
       '/api/scan/v0/active-synchronizer-serial': { serial: 1 },
@@ -61,7 +61,7 @@ describe('doctor’s check of Scan', () => {
     expect(await findings(server.origin)).toEqual([{ level: 'ok', text }]);
   });
 
-  test('warns if Scan is unreachable, and is silent if none is configured', async () => {
+  test('doctor warns if Scan is unreachable, and is silent if none is configured', async () => {
     await using server = await serve((_, response) => void response.writeHead(503).end());
     const found = await findings(server.origin);
     expect(found.map(({ level }) => level)).toEqual(['warn', 'warn', 'warn']);

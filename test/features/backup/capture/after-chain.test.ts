@@ -24,7 +24,7 @@ const receipts = (notes: Record<string, string>) =>
   >[1];
 
 describe('a payload backup after its chain’s backup', () => {
-  test('records the chain backup that finished before it began, not one that finished meanwhile', async () => {
+  test('a payload backup records the chain backup that finished before it began, not one that finished meanwhile', async () => {
     const fixture = await createHistoryFixture(6);
     await fixture.run('one');
     const { chain } = fixture.node;
@@ -44,7 +44,7 @@ describe('a payload backup after its chain’s backup', () => {
     expect(parseChainCoverageNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
-  test('is refused before reading anything if the chain has no backup yet', async () => {
+  test('a payload backup is refused before reading anything if the chain has no backup yet', async () => {
     const take = async () => {
       throw new Error('it has begun');
     };
@@ -78,7 +78,7 @@ describe('which blocks a backup of payloads covers', () => {
     ['another block of that number', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
     ['another manifest', { 'after-manifest': '0'.repeat(64) }],
     ['no number', { 'covers-to-block': 'many' }],
-  ])('fails verification if it names %s', async (_, change) => {
+  ])('a payload backup fails verification if it names %s', async (_, change) => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
       { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },

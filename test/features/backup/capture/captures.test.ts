@@ -47,7 +47,7 @@ function fixture() {
 }
 
 describe('createLocalCaptures', () => {
-  test('starts a dump only once, however often it is called', async () => {
+  test('a dump is started only once, however often start is called', async () => {
     const { captures, taken, job } = fixture();
     const handles = [await captures.start(order), await captures.start(order)];
     expect(new Set(handles).size).toBe(1);

@@ -114,7 +114,7 @@ async function retain(vault: MemoryVault, keepLast: number, now: Date) {
 }
 
 describe('a file stored in chunks', () => {
-  test('stores only changed chunks, and reads back as a whole', async () => {
+  test('a chunked file stores only its changed chunks, and reads back whole', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', b: 'bb', log: 'y' });
@@ -130,7 +130,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: [] });
   });
 
-  test('reuses no chunk that has other recipients, or is missing or truncated', async () => {
+  test('a chunk is not reused if it has other recipients, or is missing or truncated', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     await backup(vault, 1, { a: 'aaa' }, 'two');
@@ -142,7 +142,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toMatchObject({ status: 'violated', codes: ['ARTIFACT_CUT'] });
   });
 
-  test('is reported as damaged if one chunk is', async () => {
+  test('a chunked file is reported as damaged if one chunk is', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const [key = ''] = stored(vault);
@@ -185,7 +185,7 @@ describe('a file stored in chunks', () => {
     expect([...vault.objects.keys()]).toEqual([]);
   });
 
-  test('is copied completely to a second vault', async () => {
+  test('a chunked file is copied completely to a second vault', async () => {
     const vault = new MemoryVault();
     const second = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
@@ -195,7 +195,7 @@ describe('a file stored in chunks', () => {
 });
 
 describe('retention of chunks', () => {
-  test('removes chunks that no backup needs any more', async () => {
+  test('retention removes chunks that no backup needs any more', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });
@@ -205,7 +205,7 @@ describe('retention of chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: ['EXPIRED'] });
   });
 
-  test('keeps an older backup if a chunk of the newest is missing', async () => {
+  test('retention keeps an older backup if a chunk of the newest is missing', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { log: 'x' });
     await backup(vault, 1, { log: 'y' });
@@ -227,7 +227,7 @@ describe('retention of chunks', () => {
     expect(await read(vault, 2)).toBe('aaay');
   });
 
-  test('keeps the chunks of an unfinished run, and all chunks if a list is damaged', async () => {
+  test('retention keeps the chunks of an unfinished run, and all chunks if a list is damaged', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const left = 'sets/toy-1/pieces/2026-11-01T01:00:00Z/1/app-000001.tar.zst.age';

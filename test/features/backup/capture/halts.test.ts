@@ -43,13 +43,13 @@ async function leaveNote(holder: string | null): Promise<void> {
 }
 
 describe('a service that is stopped for a backup', () => {
-  test('is restarted afterwards, and the stop is recorded meanwhile', async () => {
+  test('a service stopped for a backup is restarted afterwards, and the stop is recorded meanwhile', async () => {
     const each = service();
     expect(await withServiceStopped(of, each, ports, signal, async () => 'done')).toMatchObject({ value: 'done' });
     expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
   });
 
-  test('is restarted if stopping fails, the backup fails, or the run is interrupted', async () => {
+  test('a stopped service is restarted if stopping fails, the backup fails, or the run is interrupted', async () => {
     const abort = new AbortController();
     const interrupted = async () => {
       abort.abort(failure);
@@ -66,7 +66,7 @@ describe('a service that is stopped for a backup', () => {
     }
   });
 
-  test('is not stopped by a second run meanwhile', async () => {
+  test('a service stopped for one backup is not stopped again by a second', async () => {
     const first = service();
     const second = service();
     const both = withServiceStopped(of, first, ports, signal, () =>
@@ -77,7 +77,7 @@ describe('a service that is stopped for a backup', () => {
     expect(await restartAbandonedServices(ports, () => first)).toEqual([]);
   });
 
-  test('a failed start is retried by this process and by the next', async () => {
+  test('a failed service restart is retried by this process and by the next', async () => {
     const down = {
       name: 'LeftStopped',
       message: 'replica DOES NOT RUN: a backup stopped it at 2026-11-21T08:00:00.000Z, and it does not start again',
@@ -125,13 +125,13 @@ describe('a service that a killed process has left stopped', () => {
   test.each([
     ['in this boot', undefined],
     ['before the machine was started again', 'another-boot'],
-  ])('is started, %s', async (_when, boot) => {
+  ])('a service that a killed backup left stopped is restarted, %s', async (_when, boot) => {
     await leaveNote(await here('999999999', boot));
     expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('a service that another pod has stopped is started once its note is no longer touched', async () => {
+  test('a service that another pod has stopped is restarted once that pod stops refreshing its marker file', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
     expect(await restartAbandonedServices(ports, () => service())).toEqual([]);
     const touched = new Date(Date.now() - 61_000);
@@ -139,7 +139,7 @@ describe('a service that a killed process has left stopped', () => {
     expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ node: 'replica' }]);
   });
 
-  test('is reported if it is no longer in the config', async () => {
+  test('a service left stopped is reported if it is no longer in the config', async () => {
     await leaveNote(null);
     expect(await restartAbandonedServices(ports, () => undefined)).toMatchObject([
       { error: { name: 'HaltForgotten' } },

@@ -13,13 +13,13 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
-  test('returns the protocol’s positions, including unknown ones', async () => {
+  test('the position reader returns the protocol’s positions, including unknown ones', async () => {
     expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
     expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
   });
 
-  test('refuses a database that clearly belongs to another node', async () => {
+  test('the position reader refuses a database that clearly belongs to another node', async () => {
     const refused = { status: 'refused', reason: 'it is empty' } as const;
     await expect(createValidatingPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
       name: 'WrongDatabase',
@@ -30,7 +30,7 @@ describe('createPositionReader', () => {
     });
   });
 
-  test('compares the registered id only for roles that have an identity', async () => {
+  test('the position reader compares the registered id only for roles that have an identity', async () => {
     const app = { component: 'app', role: 'app' };
     expect(await createValidatingPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });

@@ -22,7 +22,7 @@ async function expectSound({ vault, node, records }: HistoryFixture): Promise<vo
 }
 
 describe('a run over a chain', () => {
-  test('exports from genesis into files, and a second run for the same time does nothing', async () => {
+  test('a chain backup exports from genesis into files, and a second run for the same time does nothing', async () => {
     const it = await createHistoryFixture(10);
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, records: 3, orphaned: 0, head: 9 });
     await expectSound(it);
@@ -33,7 +33,7 @@ describe('a run over a chain', () => {
     expect(again.sealChain).toBeUndefined();
   });
 
-  test('retries if KMS throttles the signing of the manifest', async () => {
+  test('a chain backup retries if KMS throttles the signing of the manifest', async () => {
     const it = await createHistoryFixture(3);
     const sign = jest.spyOn(it.keys.signer, 'sign');
     sign.mockRejectedValueOnce(new KmsUnavailable('a key', 'ThrottlingException'));
@@ -42,7 +42,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('continues from the last saved block', async () => {
+  test('a chain backup continues from the last saved block', async () => {
     const it = await createHistoryFixture(3);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 3, buildBranch(3, 1));
@@ -51,7 +51,7 @@ describe('a run over a chain', () => {
     expect((await it.run('three')).sealChain).toMatchObject({ seq: 3, records: 0, head: 5 });
   });
 
-  test('reuses complete files of an earlier attempt, and exports the others', async () => {
+  test('a chain backup reuses complete files of an earlier attempt, and exports the others', async () => {
     const it = await createHistoryFixture(10);
     it.node.onBlock = (number) => {
       if (number === 6) throw new Error('killed');
@@ -65,7 +65,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('reuses the complete files of an interrupted run, and continues from there', async () => {
+  test('a chain backup reuses the complete files of an interrupted run, and continues from there', async () => {
     const it = await createHistoryFixture(10, { compression: 'zstd' });
     it.node.onBlock = (number) => {
       if (number === 9) throw new Error('killed');
@@ -86,7 +86,7 @@ describe('a run over a chain', () => {
     expect(verified.report).toMatchObject({ status: 'proven', files: 3, findings: [{ code: 'OBJECT_UNCITED' }] });
   });
 
-  test('exports again the files of an earlier run that have changed since', async () => {
+  test('a chain backup re-exports the files of an earlier run that have changed since', async () => {
     const it = await createHistoryFixture(8);
     it.node.onBlock = (number) => {
       if (number === 7) throw new Error('killed');
@@ -100,7 +100,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('does not reuse files that were removed from the history', async () => {
+  test('a chain backup does not reuse files that were removed from the history', async () => {
     const it = await createHistoryFixture(8);
     await it.run('one');
     const first = it.node.chain;
@@ -115,7 +115,7 @@ describe('a run over a chain', () => {
     ]);
   });
 
-  test('keeps an existing file with other blocks, and gives the new file another name', async () => {
+  test('a chain backup keeps an existing file with other blocks, and gives the new file another name', async () => {
     const it = await createHistoryFixture(4);
     const foreign = Buffer.concat((await buildToyChain(buildBranch(4, 2))).blocks as Uint8Array[]);
     it.vault.objects.set(`chain/${CHAIN_NODE}/one-block-0-3.rlp`, foreign);
@@ -181,7 +181,7 @@ describe('a run over a chain', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('records are removed only if the validators agree, not on the monitor node’s answer alone', async () => {
+  test('saved blocks are dropped from the history only if the validators agree, not on the monitor node’s word alone', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -230,17 +230,20 @@ describe('a run over a chain', () => {
     await expect(it.run('three')).rejects.toMatchObject({ name: 'NodeBehind' });
   });
 
-  test.each(['gzip', 'zstd'] as const)('stores files compressed with %s, and reuses them', async (compression) => {
-    const it = await createHistoryFixture(6, { compression });
-    it.node.onBlock = (number) => {
-      if (number === 5) throw new Error('killed');
-    };
-    await expect(it.run('one')).rejects.toThrow('killed');
-    it.node.onBlock = (number) => {
-      if (number < 4) throw new Error(`block ${number} was asked for again`);
-    };
-    expect((await it.run('one')).sealChain).toMatchObject({ records: 2 });
-  });
+  test.each(['gzip', 'zstd'] as const)(
+    'a chain backup stores files compressed with %s, and reuses them',
+    async (compression) => {
+      const it = await createHistoryFixture(6, { compression });
+      it.node.onBlock = (number) => {
+        if (number === 5) throw new Error('killed');
+      };
+      await expect(it.run('one')).rejects.toThrow('killed');
+      it.node.onBlock = (number) => {
+        if (number < 4) throw new Error(`block ${number} was asked for again`);
+      };
+      expect((await it.run('one')).sealChain).toMatchObject({ records: 2 });
+    },
+  );
 });
 
 type Act = { readonly keep: number; readonly more: number; readonly dieAt: number | undefined; readonly slot: number };

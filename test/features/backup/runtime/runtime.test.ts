@@ -63,7 +63,7 @@ const baseOptions = {
 const options = { executionId: 'run-1' };
 
 describe('a local workflow run', () => {
-  test('passes the state through tasks by path, and returns it', async () => {
+  test('the local workflow engine passes the state through tasks by path, and returns it', async () => {
     const definition = machine('A', {
       A: task('a', { Parameters: { 'who.$': '$$.Execution.Id', 'n.$': '$.n' }, Next: 'B' }),
       B: task('b', { Parameters: { 'from.$': '$.a.out' }, End: true }),
@@ -75,7 +75,7 @@ describe('a local workflow run', () => {
     expect(await run.run({ n: 0 }, options)).toEqual({ n: 0, a: { out: ['run-1', 0] }, b: ['run-1', 0] });
   });
 
-  test('retries listed errors, and rethrows others unchanged', async () => {
+  test('the local workflow engine retries listed errors, and rethrows others unchanged', async () => {
     const calls: string[] = [];
     const error = broken();
     const definition = machine('A', { A: task('a', { Retry: retry, Catch: catchAll, End: true }), ...baseOptions });
@@ -95,7 +95,7 @@ describe('a local workflow run', () => {
     ]);
   });
 
-  test('rethrows an uncaught error unchanged', async () => {
+  test('the local workflow engine rethrows an uncaught error unchanged', async () => {
     const error = broken();
     const definition = machine('A', { A: task('a', { End: true }) });
     const run = createLocalWorkflowRuntime({ definition, steps: steps({ a: () => Promise.reject(error) }) });
@@ -112,7 +112,7 @@ describe('a local workflow run', () => {
 });
 
 describe('a step’s input and output', () => {
-  test('are validated against the step’s schema', async () => {
+  test('a step’s input and output are validated against the step’s schema', async () => {
     const strict = defineStep({
       name: 'a',
       env: [],
@@ -134,7 +134,7 @@ describe('a step’s input and output', () => {
     });
   });
 
-  test('may not exceed 256 KiB, nor may a state', async () => {
+  test('a step’s input and output, and the state, may not exceed 256 KiB', async () => {
     const half = 'x'.repeat(140_000);
     const definition = machine('A', {
       A: task('a', { Next: 'B', Catch: catchAll }),
@@ -159,7 +159,7 @@ describe('a step’s input and output', () => {
     expect(calls).toEqual(['b']);
   });
 
-  test('are limited to JSON values, as on AWS', async () => {
+  test('a step’s input and output are limited to JSON values, as on AWS', async () => {
     const definition = machine('A', { A: task('a', { End: true }) });
     const run = createLocalWorkflowRuntime({
       definition,
@@ -170,7 +170,7 @@ describe('a step’s input and output', () => {
 });
 
 describe('a task that takes too long', () => {
-  test('is aborted, and has ended before its retry or catch handler starts', async () => {
+  test('a task that times out is aborted, and has ended before its retry or catch handler starts', async () => {
     let running = 0;
     let most = 0;
     let calls = 0;
@@ -194,7 +194,7 @@ describe('a task that takes too long', () => {
 });
 
 describe('a Map state', () => {
-  test('with concurrency 1, an item ends before the next begins', async () => {
+  test('a Map state with concurrency 1 ends each item before the next begins', async () => {
     const log: string[] = [];
     const work = async ({ item }: Given) => {
       log.push(`> ${String(item.value)}`);
@@ -208,7 +208,7 @@ describe('a Map state', () => {
     expect(log).toEqual(['> a', '< a', '> b', '< b']);
   });
 
-  test('never exceeds its concurrency, and gives each item its own input', async () => {
+  test('a Map state never exceeds its concurrency, and gives each item its own input', async () => {
     let running = 0;
     let most = 0;
     const seen: unknown[] = [];
@@ -227,7 +227,7 @@ describe('a Map state', () => {
     expect(seen).toEqual(items.map((value, index) => ({ value, index })));
   });
 
-  test('a failed item starts no other, and none is running when the failure is reported', async () => {
+  test('after a Map item fails, no other starts, and none is running when the failure is reported', async () => {
     const log: string[] = [];
     const error = broken();
     const work = async ({ item }: Given, signal: AbortSignal) => {
@@ -250,7 +250,7 @@ describe('a Map state', () => {
 });
 
 describe('aborting a local workflow run', () => {
-  test('aborts running tasks, starts no more, runs the catch handler, and returns the reason', async () => {
+  test('aborting a workflow stops running tasks, starts no more, runs the catch handler, and returns the reason', async () => {
     const log: string[] = [];
     const stop = new AbortController();
     const reason = new Error('Ctrl-C');
@@ -270,7 +270,7 @@ describe('aborting a local workflow run', () => {
     expect(log).toEqual(['> a', '< a', 'tell']);
   });
 
-  test('interrupts a Wait state at once', async () => {
+  test('aborting a workflow interrupts a Wait state at once', async () => {
     const States = { W: { Type: 'Wait', SecondsPath: '$.s', Next: 'A' }, A: task('a', { End: true }) };
     const stop = new AbortController();
     const run = createLocalWorkflowRuntime({ definition: machine('W', States), steps: steps({ a: () => 1 }) });
@@ -296,11 +296,11 @@ describe('a definition and its steps', () => {
   test.each([
     ['a task without a step', { a: () => 1 }, 'no step for the task b'],
     ['a step without a task', { a: () => 1, b: () => 1, c: () => 1 }, 'no task for the step c'],
-  ])('are refused with %s', (_, runs, message) => {
+  ])('a workflow definition is refused with %s', (_, runs, message) => {
     expect(() => createLocalWorkflowRuntime({ definition, steps: steps(runs) })).toThrow(message);
   });
 
-  test('are refused with the contract of another step', () => {
+  test('a workflow is refused if a step has another step’s contract', () => {
     const run = async () => 1;
     expect(() =>
       createLocalWorkflowRuntime({
@@ -310,7 +310,7 @@ describe('a definition and its steps', () => {
     ).toThrow('b is given the contract of c');
   });
 
-  test('are refused if they use a feature that the local engine would run differently', () => {
+  test('a workflow is refused if it uses a feature that the local engine would run differently', () => {
     expect(() =>
       createLocalWorkflowRuntime({ definition: { ...definition, QueryLanguage: 'JSONata' }, steps: {} }),
     ).toThrow('QueryLanguage');

@@ -49,7 +49,7 @@ nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, me
     return findings.map((finding) => `${finding.level} ${finding.text}`);
   }
 
-  test('compliance mode is reported if the config would end it, or if it locks what retention removes', async () => {
+  test('doctor reports compliance-mode Object Lock that the config would end, or that blocks retention', async () => {
     const ObjectLockRetainUntilDate = new Date(Date.now() + 86_400_000);
     await vault('old', { ObjectLockMode: 'COMPLIANCE', ObjectLockRetainUntilDate });
     const weaker = 'warn the records in old are locked in compliance mode, and new ones will be in governance mode';

@@ -62,7 +62,7 @@ async function runCheck(
   return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
 }
 
-test('a retained vault of this network passes, with its keys', async () => {
+test('doctor passes a retained vault of this network, with its keys', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   expect(await runCheck(s3, context(RETAINED))).toEqual([
@@ -71,14 +71,14 @@ test('a retained vault of this network passes, with its keys', async () => {
   ]);
 });
 
-test('the vault of another network, and an empty bucket, are refused', async () => {
+test('doctor refuses to adopt another network’s vault, or an empty bucket', async () => {
   const s3 = bucket();
   expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: is empty Correct `aws.retained.bucket`/);
   await s3.vaultOf('other');
   expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: has no vault of acme, but one of other/);
 });
 
-test('a vault continued in a newer format is refused', async () => {
+test('doctor refuses to adopt a vault that was continued in a newer format', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   vault.objects.set('format-2.json', Buffer.from('{}'));
@@ -104,7 +104,7 @@ test('the vault’s members are compared with those of the config', async () => 
   ]);
 });
 
-test('a secret that `aws.retained` lacks would be created again', async () => {
+test('doctor reports a retained secret that `aws.retained` lacks, since deploying would create it again', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(RETAINED), async () => ({ secrets: [SECRET] }));
@@ -151,7 +151,7 @@ test('a deployed network’s vault is not a leftover', async () => {
   expect(found).toEqual([expect.stringMatching(/^ok acme is deployed already/)]);
 });
 
-test('a check is skipped if the user lacks permission', async () => {
+test('the check of retained resources is skipped if the user lacks permission', async () => {
   const denied = () =>
     Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
   const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));

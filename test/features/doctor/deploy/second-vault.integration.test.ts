@@ -37,7 +37,7 @@ test.each([
   expect(await runCheck('222222222222')).toEqual([expected]);
 });
 
-test('distinguishes another account’s bucket from the account’s own', async () => {
+test('the second vault’s check distinguishes another account’s bucket from the account’s own', async () => {
   expect(await runCheck('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
   expect(await runCheck('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
 });

@@ -38,6 +38,6 @@ test.each([
   ['a row less', 'DELETE FROM pairs', 'pairs'],
   ['a table more', 'CREATE TABLE "more ""tables""" (id)', 'more "tables"'],
   ['a table less', 'DROP TABLE version', 'version'],
-])('databases that differ by %s', (_, more, different) => {
+])('the comparison detects databases that differ by %s', (_, more, different) => {
   expect(findDifferentTable(database('one', ''), database('other', more))).toBe(different);
 });

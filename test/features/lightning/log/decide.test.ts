@@ -7,7 +7,7 @@ const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0
 const written = (at: number): LogHead => ({ version: at, write: 'written', record: 'written' });
 
 describe('how the replica’s log classifies a write', () => {
-  test('only the next version is appended, also when versions wrap around to 0', () => {
+  test('the replica’s log appends only the next version, also when versions wrap around to 0', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
@@ -42,7 +42,7 @@ describe('how the replica’s log classifies a write', () => {
     expect(classifyWrite(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');
   });
 
-  test('an empty log takes only the first write of a new node', () => {
+  test('an empty replica log accepts only the first write of a new node', () => {
     expect(classifyWrite(undefined, { version: 1, digest: 'new', isPragmaOnly: false })).toBe('append');
     expect(classifyWrite(undefined, { version: 2, digest: 'new', isPragmaOnly: false })).toBe('gap');
   });

@@ -9,7 +9,7 @@ import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
 
 describeWithMount('a full disk on the replica', () => {
-  test('makes the node wait, and loses no acknowledged write', async () => {
+  test('a full disk on the replica makes the node wait, and loses no acknowledged write', async () => {
     const parent = mkdtempSync(join(tmpdir(), 'ledgerhold-full-disk-'));
     const disk = join(parent, 'disk');
     await withSmallDisk(disk, '200k', async () => {

@@ -8,7 +8,7 @@ import { addsChannel, toyWrites } from './toy-writes.ts';
 const damaged = expect.objectContaining({ name: 'LogDamaged' });
 
 describe('the replica’s write log', () => {
-  test('loses only a truncated write, and accepts it when it is sent again', async () => {
+  test('the write log loses only a truncated write, and accepts it when it is sent again', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -19,7 +19,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(4);
   });
 
-  test('damage is reported if an earlier write has changed', async () => {
+  test('the write log reports damage if an earlier write has changed', async () => {
     using here = new LogFixture();
     const [first = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -30,7 +30,7 @@ describe('the replica’s write log', () => {
     await expect(here.newest()).rejects.toEqual(damaged);
   });
 
-  test('damage is reported if acknowledged writes are missing at the end', async () => {
+  test('the write log reports damage if acknowledged writes are missing at the end', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -38,7 +38,7 @@ describe('the replica’s write log', () => {
     await expect(here.newest()).rejects.toThrow(/1\.log is damaged: it ends at byte/);
   });
 
-  test('damage is reported if a whole file is missing', async () => {
+  test('the write log reports damage if a whole file is missing', async () => {
     using here = new LogFixture();
     await here.with(async (log) => {
       for (const write of toyWrites(3)) await add(log, write);
@@ -55,7 +55,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(4);
   });
 
-  test('begins again at version 0 after 2^32 - 1', async () => {
+  test('the write log begins again at version 0 after 2^32 - 1', async () => {
     using here = new LogFixture();
     await here.write([]);
     writeFileSync(join(here.folder, '1-4294967294.sqlite'), '');
@@ -64,7 +64,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(1);
   });
 
-  test('is not reset to an older database, even after a power failure', async () => {
+  test('the write log is not reset to an older database, even after a power failure', async () => {
     using here = new LogFixture();
     await here.write(toyWrites(3));
     rmSync(join(here.folder, 'acknowledged'));

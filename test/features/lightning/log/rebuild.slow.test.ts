@@ -11,13 +11,16 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
   test.each([
     { name: '200 payments', recordings: ['c-A'], database: 'c-A' },
     { name: 'three kills', recordings: ['d-B'], database: 'd-B' },
-  ])('$name: the rebuilt database is the real one, with every rowid', async ({ recordings, database }) => {
-    using here = new LogFixture();
-    const to = join(here.root, 'rebuilt.sqlite');
-    here.writeUnchecked(recordings.flatMap(recordedWrites));
-    expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
-      await here.newest(),
-    );
-    expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
-  });
+  ])(
+    '$name: the database rebuilt from the log equals lightningd’s, including rowids',
+    async ({ recordings, database }) => {
+      using here = new LogFixture();
+      const to = join(here.root, 'rebuilt.sqlite');
+      here.writeUnchecked(recordings.flatMap(recordedWrites));
+      expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
+        await here.newest(),
+      );
+      expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
+    },
+  );
 });

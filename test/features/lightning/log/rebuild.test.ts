@@ -24,13 +24,16 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
   test.each([
     { name: 'a first start', recordings: ['a'], database: 'a' },
     { name: 'a restart', recordings: ['a', 'b'], database: 'b' },
-  ])('$name: the rebuilt database is the real one, with every rowid', async ({ recordings, database }) => {
-    using here = new LogFixture();
-    const to = join(here.root, 'rebuilt.sqlite');
-    await here.write(recordings.flatMap(recordedWrites));
-    expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
-      await here.newest(),
-    );
-    expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
-  });
+  ])(
+    '$name: the database rebuilt from the log equals lightningd’s, including rowids',
+    async ({ recordings, database }) => {
+      using here = new LogFixture();
+      const to = join(here.root, 'rebuilt.sqlite');
+      await here.write(recordings.flatMap(recordedWrites));
+      expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
+        await here.newest(),
+      );
+      expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
+    },
+  );
 });

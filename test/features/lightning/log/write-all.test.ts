@@ -11,10 +11,13 @@ jest.unstable_mockModule('node:fs', () => ({
 }));
 const { writeAllAt } = await import('../../../../src/features/lightning/log/write-all.ts');
 
-test.each([1, 2, 3, 4, 9])('a write that takes only %i bytes at a time is continued', async (bytes) => {
-  bytesPerWrite = bytes;
-  file.fill('.');
-  const buffers = ['abc', '', 'd', 'efghi', ''].map((each) => Buffer.from(each));
-  await writeAllAt(0, buffers, 2);
-  expect(file.toString()).toBe('..abcdefghi.');
-});
+test.each([1, 2, 3, 4, 9])(
+  'a file write that stores only %i bytes at a time is continued to the end',
+  async (bytes) => {
+    bytesPerWrite = bytes;
+    file.fill('.');
+    const buffers = ['abc', '', 'd', 'efghi', ''].map((each) => Buffer.from(each));
+    await writeAllAt(0, buffers, 2);
+    expect(file.toString()).toBe('..abcdefghi.');
+  },
+);

@@ -21,7 +21,7 @@ describe('the config of lightningd', () => {
   };
   const read = (...args: string[]) => readLightningdConfig({ args, home, cwd: home });
 
-  test('is read from the general file, then from that of the network, then from the command line', async () => {
+  test('lightningd’s config is read from the general file, then the network’s, then the command line', async () => {
     write('.lightning/config', '# alias=no\n\nnetwork=regtest\nalias=general\r\ninclude more/plugins\nwallet=a\n');
     write('.lightning/more/plugins', 'important-plugin=/p \n');
     write('.lightning/regtest/config', '# own\rwallet=b\ralias=own\n');
@@ -42,7 +42,7 @@ describe('the config of lightningd', () => {
     [[], '.lightning/bitcoin'],
     [['--signet'], '.lightning/signet'],
     [['--lightning-dir=node', '--network=testnet4'], 'node/testnet4'],
-  ])('with %j has its folder at %s', async (args, folder) => {
+  ])('with %j, lightningd’s folder is %s', async (args, folder) => {
     expect((await read(...args)).folder).toBe(join(home, folder));
   });
 
@@ -50,7 +50,7 @@ describe('the config of lightningd', () => {
     [[], 'lightningd.sqlite3'],
     [['--wallet=sqlite3://mine.sqlite3:/mnt/backup.sqlite3'], 'mine.sqlite3'],
     [['--wallet=sqlite3:///srv/mine.sqlite3'], '/srv/mine.sqlite3'],
-  ])('with %j names the database %s, from its own folder', async (args, file) => {
+  ])('with %j, lightningd’s database is %s, relative to its own folder', async (args, file) => {
     const config = await read(...args);
     expect(getDatabasePath(config)).toBe(resolve(config.folder, file));
   });
@@ -63,7 +63,7 @@ describe('the config of lightningd', () => {
     expect(getLastOptionValue(config.options, 'alias')).toBeUndefined();
   });
 
-  test('is refused if a named file is missing, or files include each other', async () => {
+  test('lightningd’s config is refused if a named file is missing, or files include each other', async () => {
     await expect(read('--conf=none')).rejects.toMatchObject({
       name: 'LightningdConfigUnreadable',
       message: expect.stringMatching(/ENOENT/),

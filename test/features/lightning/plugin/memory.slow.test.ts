@@ -5,7 +5,7 @@ import { INVOICE } from '../../../fakes/lightning/statements.ts';
 const CHANGE_BYTES = 30e6;
 
 describe('the memory of the built plugin and its worker', () => {
-  test('hardly grows with small changes', async () => {
+  test('the plugin’s memory hardly grows with small changes', async () => {
     await using node = await MeasuredNode.start();
     const idle = node.readPluginMemory();
     for (let n = 0; n < 500; n += 1) await node.change(Array.from({ length: 20 }, () => INVOICE));
@@ -14,7 +14,7 @@ describe('the memory of the built plugin and its worker', () => {
     expect(distinct).toBeLessThan(110e6);
   });
 
-  test('grows by at most four times a large change, as the replica’s does, and shrinks again', async () => {
+  test('the plugin’s memory grows by at most four times a large change, as the replica’s does, and shrinks again', async () => {
     await using node = await MeasuredNode.start();
     const plugin = node.readPluginMemory();
     const replica = node.readReplicaMemory();
@@ -26,14 +26,17 @@ describe('the memory of the built plugin and its worker', () => {
   });
 
   // Repeated, because the peak depends on when the garbage collector runs.
-  test.each([10e6, 20e6, 20e6, 20e6])('grows by at most four times a first change of %d bytes', async (bytes) => {
-    await using node = await MeasuredNode.start();
-    const { resident } = node.readPluginMemory();
-    await node.change(LARGE_CHANGES['one statement'](bytes));
-    expect((node.readPluginMemory().peak - resident) / bytes).toBeLessThan(4);
-  });
+  test.each([10e6, 20e6, 20e6, 20e6])(
+    'the plugin’s memory grows by at most four times a first change of %d bytes',
+    async (bytes) => {
+      await using node = await MeasuredNode.start();
+      const { resident } = node.readPluginMemory();
+      await node.change(LARGE_CHANGES['one statement'](bytes));
+      expect((node.readPluginMemory().peak - resident) / bytes).toBeLessThan(4);
+    },
+  );
 
-  test('grows by at most four times a large change that is spooled', async () => {
+  test('the plugin’s memory grows by at most four times a large change that is spooled', async () => {
     await using node = await MeasuredNode.start({ maySpool: true });
     await node.killReplica();
     const { resident } = node.readPluginMemory();

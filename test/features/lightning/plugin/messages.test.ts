@@ -29,7 +29,7 @@ describe('messages from lightningd', () => {
     expect(() => split(Buffer.from('"} '))).toThrow(expect.objectContaining({ sizeBytes: 18 }));
   });
 
-  test('other data between messages is an error', () => {
+  test('unexpected data between lightningd’s messages is an error', () => {
     expect(() => createMessageSplitter()(Buffer.from('{} hello {}'))).toThrow('not JSON: hello {}');
   });
 });

@@ -42,7 +42,7 @@ describe('the connection to a replica', () => {
     for (let left = 20; left > 0; left -= 1) await turn();
   };
 
-  test('is opened by the first write, and reopened automatically when it closes', async () => {
+  test('the connection to the replica is opened by the first write, and reopened automatically when it closes', async () => {
     await turns();
     expect(ends).toHaveLength(0);
     await kept.append(write(1));
@@ -57,7 +57,7 @@ describe('the connection to a replica', () => {
     expect(ends).toHaveLength(2);
   });
 
-  test('is not tried again once the replica refuses this node, until the next write', async () => {
+  test('a connection that the replica has refused is not retried until the next write', async () => {
     await kept.append(write(1));
     refusal = new WriteRefused('restored elsewhere', 'Stop.');
     ends[0]?.();
@@ -66,7 +66,7 @@ describe('the connection to a replica', () => {
     await expect(kept.append(write(2))).rejects.toThrow('restored elsewhere');
   });
 
-  test('is replaced after a failure, and not reopened after closing', async () => {
+  test('the connection to the replica is replaced after a failure, and not reopened after closing', async () => {
     await kept.append(write(1));
     target.isAway = true;
     await expect(kept.append(write(2))).rejects.toMatchObject({ name: 'TargetAway' });

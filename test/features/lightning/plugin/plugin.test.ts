@@ -40,7 +40,7 @@ describe('the Lightning plugin', () => {
   });
   afterEach(() => node.close());
 
-  test('stores every change on the replica before the database commits it, and before `init`', async () => {
+  test('the plugin stores every change on the replica before the database commits it, and before `init`', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.pragma('PRAGMA foreign_keys = OFF;');
@@ -51,7 +51,7 @@ describe('the Lightning plugin', () => {
     expect(target.writes[2]?.statements[0]).toBe(INVOICE);
   });
 
-  test('returns to waiting when its worker is killed, wherever the node stands', async () => {
+  test('the plugin goes back to waiting when its worker is killed, in any state of the node', async () => {
     const kill = async () => {
       const before = workers.length;
       workers.at(-1)?.kill();
@@ -72,7 +72,7 @@ describe('the Lightning plugin', () => {
     expect(node.log).toContainEqual(expect.stringContaining('started again'));
   });
 
-  test('sends a write again when the worker dies with it, and answers once', async () => {
+  test('the plugin sends a write again when the worker dies with it, and answers once', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.isAway = true;
@@ -88,7 +88,7 @@ describe('the Lightning plugin', () => {
     expect(node.strays).toBe(0);
   });
 
-  test('blocks writes while the replica is unreachable, and says so in lightningd’s log', async () => {
+  test('the plugin blocks writes while the replica is unreachable, and says so in lightningd’s log', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.isAway = true;
@@ -107,7 +107,7 @@ describe('the Lightning plugin', () => {
     expect(node.log[4]).toBe('the replica answers again: this node continues');
   });
 
-  test('waits for a stopping lightningd’s other plugins to exit, and then reports a clean stop', async () => {
+  test('the plugin waits for a stopping lightningd’s other plugins to exit, and then reports a clean stop', async () => {
     await node.start();
     await node.change(SCHEMA);
     node.shutDown();
@@ -123,18 +123,21 @@ describe('the Lightning plugin', () => {
   test.each([
     ['after `shutdown`', true, [{ version: 1, isStopped: true }]],
     ['without `shutdown`', false, []],
-  ])('reports only real stops: the connection closes %s', async (_when, isAnnounced, reports) => {
-    const plugin = startPlugin();
-    node = new ModelNode({ file: ':memory:', startPlugin: () => plugin });
-    await node.start();
-    await node.change(SCHEMA);
-    if (isAnnounced) node.shutDown();
-    node.kill();
-    await plugin.ended;
-    expect(target.reports).toEqual(reports);
-  });
+  ])(
+    'the plugin reports a clean stop only if lightningd announced it: the connection closes %s',
+    async (_when, isAnnounced, reports) => {
+      const plugin = startPlugin();
+      node = new ModelNode({ file: ':memory:', startPlugin: () => plugin });
+      await node.start();
+      await node.change(SCHEMA);
+      if (isAnnounced) node.shutDown();
+      node.kill();
+      await plugin.ended;
+      expect(target.reports).toEqual(reports);
+    },
+  );
 
-  test('stops a node whose database is older than the replica', async () => {
+  test('the plugin stops a node whose database is older than the replica', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.writes.push({ version: 2, statements: [INVOICE] }, { version: 3, statements: [INVOICE] });
@@ -144,7 +147,7 @@ describe('the Lightning plugin', () => {
     expect(node.version).toBe(1);
   });
 
-  test('stops a node that lacks only the newest change, and keeps that change, since a peer may have seen it', async () => {
+  test('the plugin stops a node that lacks only the newest change, and keeps that change, since a peer may have seen it', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.change([INVOICE], true);
@@ -153,7 +156,7 @@ describe('the Lightning plugin', () => {
     expect(target.writes.map(({ statements }) => statements[0])).toEqual([SCHEMA[0], INVOICE]);
   });
 
-  test('stops the node at a change that no replica accepts, and says how to continue', async () => {
+  test('the plugin stops the node at a change that no replica accepts, and says how to continue', async () => {
     await node.start();
     await node.change(SCHEMA);
     await expect(node.change(Array.from({ length: 200 }, () => INVOICE))).rejects.toThrow(/the plugin ended/);
@@ -162,7 +165,7 @@ describe('the Lightning plugin', () => {
     expect([node.version, target.writes.length]).toEqual([1, 1]);
   });
 
-  test('refuses changes without statements, which a node with PostgreSQL sends', async () => {
+  test('the plugin refuses changes without SQL statements, which a node on PostgreSQL sends', async () => {
     const plugin = startPlugin();
     const request = { id: 7, method: 'db_write', params: { data_version: 5, writes: [] } };
     plugin.input.write(JSON.stringify(request));

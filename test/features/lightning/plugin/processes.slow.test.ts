@@ -19,7 +19,7 @@ const isGone = (pid: number) => async (): Promise<true | undefined> => {
 };
 
 describe('the plugin, its worker and a replica', () => {
-  test('keep working when the worker is killed, and when the replica comes back', async () => {
+  test('the plugin keeps working when its worker is killed, and when the replica comes back', async () => {
     await using guarded = await GuardedNode.create();
     const { node } = guarded;
     await node.start();
@@ -56,7 +56,7 @@ describe('the plugin, its worker and a replica', () => {
     await pollUntilDefined(isGone(worker), 'the end of the worker');
   });
 
-  test('survive every catchable signal, since lightningd would continue without them', async () => {
+  test('the plugin survives every catchable signal, since lightningd would continue without it', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
@@ -66,7 +66,7 @@ describe('the plugin, its worker and a replica', () => {
     expect([node.version, node.isRunning]).toEqual([4, true]);
   });
 
-  test('lose nothing when they are killed at any moment of a change', async () => {
+  test('no write is lost when the plugin, its worker or the replica is killed at any moment', async () => {
     await using guarded = await GuardedNode.create();
     const { node } = await started(guarded);
     const random = createSeededRandom(1);
@@ -95,7 +95,7 @@ describe('the plugin, its worker and a replica', () => {
     restored.close();
   });
 
-  test('continue without the replica if allowed, and lose nothing whichever process is killed', async () => {
+  test('a node that may run without its replica loses nothing, whichever process is killed', async () => {
     await using guarded = await GuardedNode.create({ afterSeconds: 1, megabytes: 1 });
     const { node } = await started(guarded);
     await guarded.killReplica();
@@ -115,7 +115,7 @@ describe('the plugin, its worker and a replica', () => {
     restored.close();
   });
 
-  test('end when lightningd is gone', async () => {
+  test('the plugin and its worker exit when lightningd is gone', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     const worker = await pollUntilDefined(() => plugin.workerId(), 'a worker');

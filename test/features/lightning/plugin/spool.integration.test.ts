@@ -66,7 +66,7 @@ describe('a node that may run without its replica', () => {
     while (!node.log.some((line) => line.includes(text))) await sleep(1);
   };
 
-  test('spools its changes, says so, and sends them to the replica when it is back', async () => {
+  test('without its replica, a node buffers its changes locally, says so, and sends them when the replica is back', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await node.pragma('PRAGMA foreign_keys = OFF;');
@@ -80,7 +80,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('keeps spooling when its worker is killed, and waits for the replica after its own restart', async () => {
+  test('a node keeps buffering when its worker is killed, and waits for the replica after its own restart', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     worker.kill();
@@ -96,7 +96,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('waits when the spool is full', async () => {
+  test('a node waits when its local buffer of changes is full', async () => {
     policy = { afterMs: 1, maxBytes: 600 };
     worker.kill();
     await node.change([INVOICE]);
@@ -110,7 +110,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('waits for the replica again once the operator turns spooling off, and the replica records that', async () => {
+  test('a node waits for the replica again once local buffering is turned off, and the replica records that', async () => {
     const maySpool = async () => {
       const reader = await replica.connect({ lease: 0 });
       const { maySpool: is } = await reader.status();
@@ -130,7 +130,7 @@ describe('a node that may run without its replica', () => {
     await changed;
   });
 
-  test('never recreates a vanished spool: it keeps running with its replica, but cannot restart', async () => {
+  test('a deleted spool is never recreated: the node keeps running with its replica, but cannot restart', async () => {
     rmSync(folder, { recursive: true });
     worker.kill();
     await node.change([INVOICE]);
@@ -145,7 +145,7 @@ describe('a node that may run without its replica', () => {
     expect(existsSync(folder)).toBe(false);
   });
 
-  test('stops once it was restored on another machine, even though it could buffer changes locally', async () => {
+  test('a node stops once it was restored on another machine, even though it could buffer changes locally', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await replica.start();
@@ -161,7 +161,7 @@ describe('a node that may run without its replica', () => {
     await expect(goOn()).rejects.toThrow('restored on another machine');
   });
 
-  test('continues with another replica that has its whole database', async () => {
+  test('a node continues with another replica that has its whole database', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await node.change([INVOICE]);

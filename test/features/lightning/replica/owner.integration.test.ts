@@ -26,7 +26,7 @@ function writeDatabase(folder: string, nodeId: string, version: number): string 
 
 describe('a replica’s copy belongs to one node_id', () => {
   test.each(['a change', 'a snapshot'])(
-    'learns the node_id from %s, and remembers it after a restart',
+    'a replica learns the node_id from %s, and remembers it after a restart',
     async (source) => {
       await using replica = await ReplicaFixture.start();
       const first = await replica.connect();
@@ -46,7 +46,7 @@ describe('a replica’s copy belongs to one node_id', () => {
     },
   );
 
-  test('another node’s higher lease does not lock the owner out', async () => {
+  test('another node with a higher lease number cannot lock the owner out of its replica', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));

@@ -27,7 +27,7 @@ function statesIn(bytes: Buffer, folder: string): unknown[] {
 }
 
 describe('a node with the reference plugin', () => {
-  test('is replicated, and after a crash is restored instead of rewound', async () => {
+  test('a node using Core Lightning’s backup plugin is replicated, and after a crash is restored instead of rewound', async () => {
     await using here = await withReference();
     const first = new ReferencePlugin(here.port);
     expect(await first.metadata()).toEqual([0, 0]);
@@ -46,7 +46,7 @@ describe('a node with the reference plugin', () => {
     await third.end();
   });
 
-  test('keeps running while its log is compacted, and can start from a snapshot', async () => {
+  test('a node with Core Lightning’s backup plugin keeps running during compaction, and can start from a snapshot', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);
@@ -79,7 +79,7 @@ describe('a node with the reference plugin', () => {
     await Promise.all([plugin.end(), again.end()]);
   });
 
-  test('is disconnected while another node is live, and permanently after a restore', async () => {
+  test('Core Lightning’s backup plugin is disconnected while another node is live, and permanently after a restore', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     await plugin.change(toyWrites(1)[0] ?? addsChannel(1));
@@ -90,7 +90,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('is not restored if changes from before this plugin may exist only in its spool', async () => {
+  test('a node is not restored if changes from before it switched plugins may exist only in its spool', async () => {
     await using here = await withReference();
     const before = await here.replica.connect();
     for (const write of toyWrites(3)) await before.append(write);

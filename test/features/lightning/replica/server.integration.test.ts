@@ -17,7 +17,7 @@ const write = (version: number, text = 'a; -- \n ü'): Write => ({
 });
 
 describe('a Lightning replica', () => {
-  test('keeps the writes of each node, also when it starts again', async () => {
+  test('the replica keeps each node’s writes across a restart', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     const bob = await replica.connect({ node: 'bob' });
@@ -32,7 +32,7 @@ describe('a Lightning replica', () => {
     expect(await (await replica.connect({ node: 'bob' })).newest()).toBe(1);
   });
 
-  test('accepts a repeated write, and refuses older ones and gaps', async () => {
+  test('the replica accepts a repeated write, and refuses older ones and gaps', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     await expect(alice.append(write(5))).rejects.toThrow(/without the plugin: it sends version 5, and nothing/);
@@ -44,14 +44,14 @@ describe('a Lightning replica', () => {
     expect(await alice.status()).toMatchObject({ node: 'alice', lease: 1, version: 4, connected: true });
   });
 
-  test('lets only the node’s key write, and is trusted only with its own key', async () => {
+  test('the replica lets only the node’s key write, and is trusted only with its own key', async () => {
     await using replica = await ReplicaFixture.start();
     await expect(replica.connect({ key: generatePrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ node: 'carol' })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ pin: '00' })).rejects.toMatchObject({ name: 'OtherReplica' });
   });
 
-  test('refuses a second node with the same name while the first is connected', async () => {
+  test('the replica refuses a second node with the same name while the first is connected', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await expect(replica.connect()).rejects.toThrow(/another node is connected as alice/);
@@ -60,7 +60,7 @@ describe('a Lightning replica', () => {
     expect(await (await replica.connect()).newest()).toBe(1);
   });
 
-  test('refuses the old node for good once a restore has taken the lease over', async () => {
+  test('the replica refuses the old node for good once a restore has taken the lease over', async () => {
     await using replica = await ReplicaFixture.start();
     const old = await replica.connect();
     await old.append(write(1));
@@ -80,7 +80,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ lease: 2 })).append(write(2));
   });
 
-  test('does not stop the old node for a restore from a damaged log', async () => {
+  test('a restore from a damaged log does not lock the old node out', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const version of [1, 2]) await alice.append(write(version));
@@ -95,7 +95,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ node: 'bob' })).append(write(1));
   });
 
-  test('refuses a restore by an older client, which would ignore the node’s spool', async () => {
+  test('the replica refuses a restore by an older client, which would ignore the node’s spool', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {

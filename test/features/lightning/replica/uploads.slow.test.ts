@@ -64,7 +64,7 @@ beforeAll(() => {
 });
 
 describe('a database uploaded to a replica', () => {
-  test('is accepted if it is the newest state, even after a VACUUM', async () => {
+  test('an uploaded database is accepted if it is the newest state, even after a VACUUM', async () => {
     await using here = await withWrites();
     const file = fileOf('vacuumed');
     copyFileSync(fileOf(NEWEST), file);
@@ -74,7 +74,7 @@ describe('a database uploaded to a replica', () => {
     await here.alice.append(addsChannel(NEWEST + 1));
   });
 
-  test('is refused if it lacks only the newest write, which the replica keeps', async () => {
+  test('an uploaded database is refused if it lacks only the newest write, which the replica keeps', async () => {
     await using here = await withWrites();
     await expect(upload(here.alice, fileOf(NEWEST - 1))).rejects.toMatchObject({
       name: 'WriteRefused',
@@ -116,13 +116,13 @@ describe('a database uploaded to a replica', () => {
     expect(database.prepare('SELECT count(*) AS count FROM htlcs').get()).toEqual({ count: 1 });
   });
 
-  test('is accepted if it is newer, because lightningd ran without the plugin', async () => {
+  test('an uploaded database is accepted if it is newer, because lightningd ran without the plugin', async () => {
     await using here = await withWrites(NEWEST - 1);
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);
     expect(await here.alice.newest()).toBe(NEWEST);
   });
 
-  test('is accepted if the log yields no database to compare it with', async () => {
+  test('an uploaded database is accepted if the log yields no database to compare it with', async () => {
     await using here = await withWrites(NEWEST - 1);
     await here.alice.append({ version: NEWEST, statements: ['INSERT INTO nothing VALUES (1)'] });
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);

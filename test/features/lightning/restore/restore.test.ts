@@ -23,7 +23,7 @@ describe('the state that may be restored', () => {
     fc.constant({ away: 'it burns' }),
   );
 
-  test('is never older than any acknowledged write', () => {
+  test('the restored state is never older than any acknowledged write', () => {
     const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
     fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
@@ -43,7 +43,7 @@ describe('the state that may be restored', () => {
     );
   });
 
-  test('has no gap between the replica and the spool', () => {
+  test('a restore needs a spool that continues the replica without a gap', () => {
     const reports = (first: number): SourceReport[] => [
       { place: 'replica', newest: 7 },
       { place: 'spool', first, newest: 12 },
@@ -55,7 +55,7 @@ describe('the state that may be restored', () => {
     });
   });
 
-  test('is correct after the version wraps around to 0', () => {
+  test('the restored state is correct after the version wraps around to 0', () => {
     const reports = (replica: number, vault: number): SourceReport[] => [
       { place: 'replica', newest: replica },
       { place: 'vault', newest: vault },
@@ -91,7 +91,7 @@ describe('an interrupted restore', () => {
     return { version, size: 8, sha256 };
   };
 
-  test('leaves no file, and can be repeated', async () => {
+  test('an interrupted restore leaves no file, and can be repeated', async () => {
     const cutOff = async (file: string) => {
       writeFileSync(file, 'data');
       throw new TargetAway('the replica has closed the connection', 'Try again.');
@@ -102,7 +102,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(folder)).toEqual(['lightningd.sqlite3']);
   });
 
-  test('keeps no database that is older than the newest write', async () => {
+  test('an interrupted restore keeps no database that is older than the newest write', async () => {
     await expect(restore({ download: download(6) })).rejects.toMatchObject({ name: 'OlderState' });
     expect(readdirSync(folder)).toEqual([]);
   });

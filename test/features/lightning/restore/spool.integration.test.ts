@@ -49,7 +49,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     return count;
   };
 
-  test('asks for its spool, and restores nothing without it', async () => {
+  test('restoring a node that could run without its replica requires its spool', async () => {
     expect(await restore()).toMatchObject({
       kind: 'unknown',
       places: ['spool'],
@@ -59,7 +59,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(existsSync(to())).toBe(false);
   });
 
-  test('includes changes that only the spool had, and can be repeated', async () => {
+  test('a restore includes changes that only the spool had, and can be repeated', async () => {
     spool(STORED + 1, STORED + 2);
     bringSpool();
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 2 });
@@ -68,7 +68,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 3 });
   });
 
-  test('accepts a spool that has the replica’s missing changes, and refuses one that ends earlier', async () => {
+  test('a restore accepts a spool that has the replica’s missing changes, and refuses one that ends earlier', async () => {
     await (await replica.connect({ lease: 0 })).report({ version: STORED + 2 });
     spool(STORED + 1);
     bringSpool();
@@ -81,13 +81,13 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2 });
   });
 
-  test('restores the replica’s state if the spool is empty', async () => {
+  test('a restore uses the replica’s state if the spool is empty', async () => {
     spool();
     bringSpool();
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED });
   });
 
-  test('refuses a spool that does not follow the replica, or is damaged', async () => {
+  test('a restore refuses a spool that does not follow the replica, or is damaged', async () => {
     spool(STORED + 2);
     bringSpool();
     const copy = getSpoolFolder(dirname(to()), 'alice');

@@ -110,7 +110,7 @@ async function versionIn(vault: MemoryVault, base: number): Promise<number> {
 }
 
 describe('the entries in a vault', () => {
-  test('entries are re-read on a schedule: new ones at once, and all others within 30 checks', async () => {
+  test('vault entries are re-read on a schedule: new ones at once, and all others within 30 checks', async () => {
     using shipped = new Shipped();
     await shipped.write(1, 40);
     const key = (n: number) => getLightningKey('alice', n);
@@ -127,7 +127,7 @@ describe('the entries in a vault', () => {
   test.each([
     ['damaged', /alice\/00000003.entry cannot be trusted/],
     ['missing', /entry 3 is missing/],
-  ])('entries that are %s are reported, and the whole state is uploaded again', async (what, message) => {
+  ])('vault entries that are %s are reported, and the whole state is uploaded again', async (what, message) => {
     using shipped = new Shipped();
     await shipped.write(1, 5);
     const key = getLightningKey('alice', 3);
@@ -163,7 +163,7 @@ describe('the entries in a vault', () => {
     expect(shipped.warnings).toHaveLength(2);
   });
 
-  test('are not repaired for a rolled-back replica, or by another replica', async () => {
+  test('vault entries are not repaired from a rolled-back replica, or by another replica', async () => {
     using shipped = new Shipped();
     using older = new Shipped();
     await shipped.write(1, 5);

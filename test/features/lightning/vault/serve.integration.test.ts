@@ -56,7 +56,7 @@ const states = (from: number, to: number): string[] =>
   Array.from({ length: to - from + 1 }, (_, at) => `it's; -- state\n${from + at}`);
 
 describe('a vault that the node writes to synchronously', () => {
-  test('has every acknowledged write, and locks the old machine out after a restore', async () => {
+  test('a synchronous vault has every acknowledged write, and locks the old machine out after a restore', async () => {
     const old = await machines.start('old');
     for (const write of toyWrites(5)) await old.append(write);
     const fresh = await machines.restore('new');
@@ -77,7 +77,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
-  test('allows no spooling, since a restore would not know of the spool', async () => {
+  test('a synchronous vault allows no spooling, since a restore would not know of the spool', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
       name: 'WriteRefused',
@@ -103,7 +103,7 @@ describe('a vault that the node writes to synchronously', () => {
     },
   );
 
-  test('restores the newest state after a snapshot, and while one is partly uploaded', async () => {
+  test('a synchronous vault restores the newest state after a snapshot, and while one is partly uploaded', async () => {
     const first = await machines.start('old', { compactAt: 2_000 });
     for (const write of toyWrites(12)) await first.append(write);
     while ((await first.status()).compactedAt === undefined) await sleep(10);
@@ -123,7 +123,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(machines.warnings).toEqual([]);
   });
 
-  test('accepts an existing database, and continues from it', async () => {
+  test('a synchronous vault accepts an existing database, and continues from it', async () => {
     const old = await machines.start('old');
     const file = join(folder, 'own.sqlite3');
     const database = new DatabaseSync(file);
@@ -136,7 +136,7 @@ describe('a vault that the node writes to synchronously', () => {
     await expect(fresh.upload(file)).rejects.toMatchObject({ name: 'WriteRefused' });
   });
 
-  test('after a gap, refuses to restore the older state on a new machine until a snapshot', async () => {
+  test('after a gap in the vault, restoring the older state on a new machine is refused until a snapshot', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await expect(first.append(addsChannel(8))).rejects.toThrow('without the plugin');
@@ -155,14 +155,14 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(await machines.restore('new'), 'restored')).toEqual(states(2, 8));
   });
 
-  test('restores nothing without a decryption key, or if the node never wrote to it synchronously', async () => {
+  test('a vault restores nothing without a decryption key, or if the node never wrote to it synchronously', async () => {
     await expect(machines.restore('new')).rejects.toMatchObject({ name: 'NothingToRecover' });
     const old = await machines.start('old');
     await old.append(toyWrites(1)[0] ?? addsChannel(1));
     await expect(machines.start('new')).rejects.toMatchObject({ remedy: expect.stringContaining('--identity') });
   });
 
-  test('is not reset if it is empty after a restart, until the operator abandons it', async () => {
+  test('a synchronous vault is not reset if it is empty after a restart, until the operator abandons it', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await machines.stop('old');

@@ -63,7 +63,7 @@ async function statesIn(vault: MemoryVault): Promise<unknown[]> {
 }
 
 describe('a vault beside a replica', () => {
-  test('receives every acknowledged change, and restores the same database', async () => {
+  test('a replica’s vault receives every acknowledged change, and restores the same database', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     expect(await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();
@@ -80,7 +80,7 @@ describe('a vault beside a replica', () => {
     ]);
   });
 
-  test('begins again with each snapshot of the replica', async () => {
+  test('a replica’s vault starts over with each snapshot of the replica', async () => {
     await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const vault = new MemoryVault();
     const alice = await replica.connect();
@@ -94,7 +94,7 @@ describe('a vault beside a replica', () => {
     expect(await statesIn(vault)).toEqual(writes.slice(1).map(({ version }) => `it's; -- state\n${version}`));
   });
 
-  test('stores nothing unencrypted, and detects any changed byte', async () => {
+  test('a replica’s vault stores nothing unencrypted, and detects any changed byte', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     const alice = await replica.connect();
@@ -113,7 +113,7 @@ describe('a vault beside a replica', () => {
     }
   });
 
-  test('accepts nothing from a second shipper, or from a rolled-back replica', async () => {
+  test('a replica’s vault accepts nothing from a second uploader, or from a rolled-back replica', async () => {
     await using replica = await ReplicaFixture.start();
     await using older = await ReplicaFixture.start();
     const vault = new MemoryVault();
@@ -131,7 +131,7 @@ describe('a vault beside a replica', () => {
 });
 
 describe('an old state exported for reading', () => {
-  test('its tables are renamed so that lightningd cannot run on it', () => {
+  test('an old state exported for reading has its tables renamed, so that lightningd cannot run on it', () => {
     const file = join(folder, 'readable.sqlite3');
     const database = new DatabaseSync(file);
     database.exec('CREATE TABLE vars (a); CREATE TABLE channels (id INTEGER PRIMARY KEY)');

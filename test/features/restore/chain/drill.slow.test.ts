@@ -78,7 +78,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
   });
   afterAll(async () => folder[Symbol.asyncDispose]());
 
-  test('is exported byte for byte as the client exports it', async () => {
+  test('a geth chain is exported byte for byte as geth exports it', async () => {
     const file = join(folder.path, 'theirs.rlp');
     await runGeth(binary, ['--datadir', datadir(), 'export', file, '0', String(chain.head.number)]);
     const ours = await Promise.all((await filesOf(chain.vault)).map((each) => readFile(each)));
@@ -86,7 +86,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(Buffer.concat(ours).equals(await readFile(file))).toBe(true);
   });
 
-  test('passes its restore test: a new geth reaches the same head and state root, and is cleaned up', async () => {
+  test('a geth chain passes its restore test: a new geth reaches the same head and state root, and is cleaned up', async () => {
     const dir = join(folder.path, 'drills');
     await mkdir(dir);
     const result = await drillOf(chain, binary, [], dir);
@@ -150,7 +150,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(result.steps.at(-1)?.name).toMatch(/^import blocks/);
   });
 
-  test('fails its restore test with another network’s genesis', async () => {
+  test('a chain fails its restore test with another network’s genesis', async () => {
     const genesis = JSON.parse(await readFile(chain.genesis, 'utf8'));
     const foreign = join(folder.path, 'foreign.json');
     await writeFile(foreign, JSON.stringify({ ...genesis, gasLimit: '0xaf79e1' }));

@@ -30,7 +30,7 @@ beforeAll(async () => {
   await runner.run(toSlot(NOW));
 });
 
-test('no object is requested twice, and the runs are read in parallel', async () => {
+test('validating a chain’s history requests no object twice, and reads the runs in parallel', async () => {
   const vault = original.copy();
   const get = jest.spyOn(vault, 'get');
   const stat = jest.spyOn(vault, 'stat');

@@ -67,7 +67,7 @@ nodes:
 afterEach(() => rm(cwd, { recursive: true }));
 
 describe('planRestore', () => {
-  test('plans the newest backup of the only node, and writes its runbook', async () => {
+  test('planRestore plans the newest backup of the only node, and writes its runbook', async () => {
     expect(await plan(await loadContext(), { runbook: true })).toMatchObject({
       kind: 'node',
       plan: { set: 'bank/2' },
@@ -78,7 +78,7 @@ describe('planRestore', () => {
     expect(await readFile(join(cwd, 'restore-bank-2.md'), 'utf8')).toContain('restore-bank-2.json --fenced --undo');
   });
 
-  test('writes a network plan with the plans of its nodes, and never into an existing folder', async () => {
+  test('planRestore writes a network plan with the plans of its nodes, and never into an existing folder', async () => {
     const request = { lost: ['bank'], out: 'plans' };
     expect(await plan(await loadContext(), request)).toMatchObject({
       kind: 'network',
@@ -90,13 +90,13 @@ describe('planRestore', () => {
     await expect(plan(await loadContext(), request)).rejects.toThrow('the folder plans exists');
   });
 
-  test('writes nothing if no backup is usable', async () => {
+  test('planRestore writes nothing if no backup is usable', async () => {
     const ctx = await loadTestContext({ ...createOptions(), clock: { now: () => new Date('2030-01-01T00:00:00Z') } });
     expect(await plan(ctx, { lost: ['bank'], out: 'plans' })).toMatchObject({ status: 'repair-needed', folder: null });
     expect(await readdir(cwd)).not.toContain('plans');
   });
 
-  test('plans each lost node from only a vault and its public key', async () => {
+  test('planRestore plans each lost node from only a vault and its public key', async () => {
     const ctx = createTestVaultContext(createOptions(), { vault: 'vault', publicKey: [keys.publicKey] });
     expect(await plan(ctx, { lost: ['bank'] })).toMatchObject({
       kind: 'nodes',
@@ -110,13 +110,13 @@ describe('planRestore', () => {
     [{ lost: ['bank'], set: '1' }, '--set does not go with --lost'],
     [{ at: 'latest', to: NOW }, '--to does not go with --at'],
     [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a backup of shop, not of bank'],
-  ])('refuses %j', async (request, message) => {
+  ])('planRestore refuses %j', async (request, message) => {
     await expect(plan(await loadContext(), request)).rejects.toThrow(message);
   });
 });
 
 describe('checkRestore', () => {
-  test('does not pass a network whose databases are unreachable', async () => {
+  test('restore check does not pass a network whose databases are unreachable', async () => {
     const ctx = await loadContext();
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';
@@ -131,7 +131,7 @@ describe('checkRestore', () => {
     assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
   });
 
-  test('does not pass a failover to an address that the config does not have, and repeats its follow-up steps', async () => {
+  test('restore check fails a failover to an address that the config lacks, and repeats its follow-up steps', async () => {
     const to = 'postgres://standby.invalid:5432/app';
     const failover: FailoverPlan = {
       format: 'ledgerhold/failover-plan/1',

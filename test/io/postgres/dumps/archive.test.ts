@@ -94,39 +94,42 @@ describe('a custom-format dump', () => {
     },
   );
 
-  test.each(['none', 'gzip'] as const)('is parsed however its bytes are split (%s)', async (compression) => {
-    const bytes = writeArchive({ ...shelf, compression });
-    for (const size of [1, 2, 3, 7, 64]) expect((await read(bytes, questions, size)).facts).toEqual(answers);
-  });
+  test.each(['none', 'gzip'] as const)(
+    'a custom-format dump is parsed however its bytes are split (%s)',
+    async (compression) => {
+      const bytes = writeArchive({ ...shelf, compression });
+      for (const size of [1, 2, 3, 7, 64]) expect((await read(bytes, questions, size)).facts).toEqual(answers);
+    },
+  );
 
-  test('is damaged wherever it is cut, between blocks too', async () => {
+  test('a custom-format dump counts as damaged wherever it is truncated, even between blocks', async () => {
     const bytes = writeArchive(shelf);
     for (let length = 0; length < bytes.length; length += 1) {
       await expect(read(bytes.subarray(0, length), [])).rejects.toThrow(DumpDamaged);
     }
   });
 
-  test('is damaged if anything follows', async () => {
+  test('a custom-format dump counts as damaged if any bytes follow its end', async () => {
     const bytes = writeArchive(shelf);
     await expect(read(Buffer.concat([bytes, Buffer.from([0])]))).rejects.toThrow(/block of type 0/);
     const again = writeArchive({ ...shelf, entries: shelf.entries.slice(5, 6) }).subarray(-20);
     await expect(read(Buffer.concat([bytes, again ?? bytes]))).rejects.toThrow(DumpDamaged);
   });
 
-  test('is damaged if a block appears twice, or belongs to no entry', async () => {
+  test('a custom-format dump counts as damaged if a block appears twice, or belongs to no entry', async () => {
     const bytes = writeArchive({ ...shelf, entries: shelf.entries.slice(0, 6) });
     const block = bytes.subarray(bytes.lastIndexOf(Buffer.from([1, 0, 6, 0, 0, 0])));
     await expect(read(Buffer.concat([bytes, block]), [])).rejects.toThrow(/entry 6, which is unknown or came before/);
   });
 
-  test('is damaged if its compressed rows are corrupt', async () => {
+  test('a custom-format dump counts as damaged if its compressed rows are corrupt', async () => {
     const bytes = writeArchive({ ...shelf, compression: 'gzip' });
     const at = bytes.lastIndexOf(Buffer.from([1, 0, 6, 0, 0, 0])) + 6 + 5 + 9;
     bytes[at] = (bytes[at] ?? 0) ^ 0xff;
     await expect(read(bytes)).rejects.toThrow(DumpDamaged);
   });
 
-  test('is damaged if requested rows have no end marker', async () => {
+  test('a custom-format dump counts as damaged if requested rows have no end marker', async () => {
     const entries = shelf.entries.map((entry) =>
       entry.tag === 'box' && entry.rows ? { ...entry, rows: ['1\ta\t2\n'] } : entry,
     );
@@ -138,7 +141,7 @@ describe('a custom-format dump', () => {
     ['an older archive', { ...shelf, minor: 11 }],
     ['a newer archive', { ...shelf, minor: 17 }],
     ['rows compressed by lz4', { ...shelf, minor: 15, compression: 'lz4' as const }],
-  ])('a dump that is %s is unknown, not damaged', async (_, archive) => {
+  ])('a dump that is %s is reported as unknown, not as damaged', async (_, archive) => {
     await expect(read(writeArchive(archive))).rejects.toThrow(UnsupportedDump);
   });
 
@@ -148,7 +151,7 @@ describe('a custom-format dump', () => {
     await expect(read(bytes.subarray(0, -1), [])).rejects.toThrow(DumpDamaged);
   });
 
-  test('a dump without the requested rows is unknown', async () => {
+  test('the result is unknown if a dump lacks the requested rows', async () => {
     const entries = shelf.entries.filter(({ kind }) => kind !== 'TABLE DATA');
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(UnsupportedDump);
   });
@@ -160,7 +163,7 @@ describe('a custom-format dump', () => {
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(/not UTF-8.*LATIN1/);
   });
 
-  test('compares integers numerically, and everything else by bytes', async () => {
+  test('reading a dump compares integers numerically, and everything else by bytes', async () => {
     const rows = (row: object) => [{ schema: 'app', status: 'rows', rows: [row] }];
     const largest = async (max: string) =>
       (await read(writeArchive(shelf), [{ table: 'box', columns: [], max }])).facts;
@@ -168,7 +171,7 @@ describe('a custom-format dump', () => {
     expect(await largest('name')).toEqual({ box: rows({ name: 'ünï\\' }) });
   });
 
-  test('reports a requested column that the table lacks', async () => {
+  test('reading a dump reports a requested column that the table lacks', async () => {
     const { facts } = await read(writeArchive(shelf), [{ table: 'box', columns: ['id', 'colour'] }]);
     expect(facts).toEqual({ box: [{ schema: 'app', status: 'no-such-column', column: 'colour' }] });
   });
@@ -193,7 +196,7 @@ describe('a custom-format dump', () => {
     }
   });
 
-  test('passes through unchanged, and fails at its end if it was cut', async () => {
+  test('a dump passes through the reader unchanged, which fails at the end if it was truncated', async () => {
     const bytes = writeArchive(shelf);
     const seen: unknown[] = [];
     const through = createDumpTee(createDumpReader(CUSTOM, questions), ({ facts }) => seen.push(facts));

@@ -24,7 +24,7 @@ describeWithFixtures('dumps of a real Canton network', () => {
   const cases = ['a', 'b'].flatMap((set) =>
     ['participant', 'mediator', 'sequencer'].map((node) => [set, node] as const),
   );
-  test.each(cases)('hold the positions that were recorded with them (%s-%s)', async (set, node) => {
+  test.each(cases)('real Canton dumps hold the positions that were recorded with them (%s-%s)', async (set, node) => {
     const recorded = (JSON.parse(load('positions.json').toString()) as Record<string, Record<string, Positions>>)[
       set
     ]?.[node];
@@ -50,7 +50,7 @@ describeWithFixtures('dumps of a real Canton network', () => {
     expect(facts['lapi_parameters']).toEqual(answer(ledger_end === undefined ? [] : [{ ledger_end, participant_id }]));
   });
 
-  test('are damaged when a third is missing', async () => {
+  test('real Canton dumps count as damaged when a third of their bytes is missing', async () => {
     const bytes = load('a-participant.dump');
     const missing = splitIntoChunks(bytes.subarray(0, (bytes.length * 2) / 3), 65_536);
     await expect(readDumpSummaryAndFacts('pg_dump-custom', missing)).rejects.toThrow(DumpDamaged);

@@ -115,7 +115,7 @@ describeWithPostgres('dumping a database', () => {
     ['over TCP', () => ({ url: asReader() })],
     ['behind a command', () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` })],
   ])('%s', (_, source) => {
-    test('contains exactly the state in which its positions were read, despite concurrent writes', async () => {
+    test('a dump contains exactly the state in which its positions were read, despite concurrent writes', async () => {
       const vault = newVault();
       const { identity, recipient } = await generateAgeIdentity();
       const asked: unknown[] = [];
@@ -146,7 +146,7 @@ describeWithPostgres('dumping a database', () => {
       expect(await openSessions()).toBe(0);
     });
 
-    test('never puts the password on a command line or in a named file', async () => {
+    test('dumping never puts the database password on a command line or in a named file', async () => {
       const seen: string[] = [];
       let looks = 0;
       const look = async () => {
@@ -157,14 +157,14 @@ describeWithPostgres('dumping a database', () => {
       expect(seen.join('\n')).not.toContain(SENTINEL.slice(0, 12));
     });
 
-    test('a wrong password is reported as such', async () => {
+    test('a wrong database password is reported as a wrong password', async () => {
       const url = source().url.replace(encodeURIComponent(SENTINEL), 'wrong-Sentinel');
       const error = await failing({ ...source(), url });
       expect(error).toMatchObject({ name: 'WrongPassword', kind: 'usage' });
       expect(wholeText(error)).not.toContain('wrong-Sentinel');
     });
 
-    test('a missing database is reported as such', async () => {
+    test('dumping a database that does not exist says so', async () => {
       const error = await failing({ ...source(), url: source().url.replace('/shop', '/shopp') });
       expect(error).toMatchObject({ name: 'NoSuchDatabase', kind: 'usage' });
       expect(error.message).toContain('shopp');
@@ -175,7 +175,7 @@ describeWithPostgres('dumping a database', () => {
       expect(await failing({ ...source(), url })).toMatchObject({ name: 'DatabaseUnavailable', kind: 'external' });
     });
 
-    test('a user who cannot read everything is refused', async () => {
+    test('dumping is refused for a user who cannot read every table', async () => {
       const url = server.url('shop', 'nobody_special').replace(server.password, 'secret-of-nobody');
       const error = await failing({ ...source(), url });
       expect(error).toMatchObject({ name: 'DatabaseNotReadable', kind: 'external' });

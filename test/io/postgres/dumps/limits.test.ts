@@ -8,12 +8,12 @@ const MEBIBYTE = Buffer.alloc(2 ** 20, 'a');
 const TOO_LONG = Array<Buffer>(MAX_DUMP_STATEMENT_BYTES / 2 ** 20 + 1).fill(MEBIBYTE);
 
 describe('a dump beyond the limits', () => {
-  test('is refused for a value that is needed', () => {
+  test('a dump is refused if a needed value exceeds the size limit', () => {
     const { feed } = createCopyRowReader([0], () => {});
     expect(() => TOO_LONG.map(feed)).toThrow('more than 67108864 bytes');
   });
 
-  test('is read if the long value is not needed', () => {
+  test('a dump with an oversized value is read if that value is not needed', () => {
     const read: unknown[] = [];
     const rows = createCopyRowReader([1], ([, value]) => read.push(value && unescapeCopySlice(value)));
     for (const chunk of [...TOO_LONG, Buffer.from('\t7\n\\'), Buffer.from('.'), Buffer.from('\n')]) rows.feed(chunk);
@@ -24,7 +24,7 @@ describe('a dump beyond the limits', () => {
     expect(() => TOO_LONG.map(createInsertRowReader(() => {}).feed)).toThrow('more than 67108864 bytes');
   });
 
-  test('is refused for a statement of too many lines', async () => {
+  test('a dump is refused if a statement has too many lines', async () => {
     async function* read() {
       yield Buffer.from(`SELECT '${'\n'.repeat(MAX_DUMP_STATEMENT_LINES + 1)}`);
     }

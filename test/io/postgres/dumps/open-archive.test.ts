@@ -40,7 +40,7 @@ describe('an opened archive', () => {
   });
 
   test.each(['none', 'gzip', 'zstd'] as const)(
-    'is damaged if it is truncated at any byte (%s)',
+    'an opened archive is damaged if it is truncated at any byte (%s)',
     async (compression) => {
       const whole = writeArchive({ minor: 16, compression, entries });
       for (let length = 0; length < whole.length; length += 3)
@@ -48,7 +48,7 @@ describe('an opened archive', () => {
     },
   );
 
-  test('releases its source even if reading stops early', async () => {
+  test('an opened archive releases its source even if reading stops early', async () => {
     let open = true;
     const source = async function* () {
       try {

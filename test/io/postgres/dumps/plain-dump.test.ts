@@ -84,15 +84,18 @@ describe('a plain SQL dump', () => {
     ['COPY', COPY],
     ['INSERT', INSERTS],
     ['INSERT without names', NAMELESS],
-  ])('gives the rows of its tables, by %s, and nothing that only looks like rows', async (_, data) => {
-    for (const size of [1, 7, 10_000]) {
-      const { summary, facts } = await read(HEAD + data + TAIL, questions, size);
-      expect(facts).toEqual(answers);
-      expect(summary).toMatchObject({ database: null, createdAt: null, serverVersion: '18.3', dumpVersion: '18.4' });
-    }
-  });
+  ])(
+    'a plain SQL dump yields its tables’ rows, written by %s, and nothing that only looks like rows',
+    async (_, data) => {
+      for (const size of [1, 7, 10_000]) {
+        const { summary, facts } = await read(HEAD + data + TAIL, questions, size);
+        expect(facts).toEqual(answers);
+        expect(summary).toMatchObject({ database: null, createdAt: null, serverVersion: '18.3', dumpVersion: '18.4' });
+      }
+    },
+  );
 
-  test('skips unneeded rows up to their last line, in chunks of any size', async () => {
+  test('the plain SQL reader skips unneeded rows up to their last line, in chunks of any size', async () => {
     const tricky = COPY.replace('one', '\\\\.').replace('\\.\n', 'x\\.\n\\.x\n\\.\n');
     const all = HEAD + tricky + TAIL;
     for (let size = 1; size < 12; size += 1) {
@@ -100,7 +103,7 @@ describe('a plain SQL dump', () => {
     }
   });
 
-  test('gives the largest value of a column', async () => {
+  test('the plain SQL reader finds the largest value of a column', async () => {
     const largest = [{ table: 'Box "1', columns: [], max: 'size' }];
     for (const data of [COPY, INSERTS]) {
       const { facts } = await read(HEAD + data + TAIL, largest);
@@ -108,7 +111,7 @@ describe('a plain SQL dump', () => {
     }
   });
 
-  test('reads an INSERT with a value as large as Canton’s largest message', async () => {
+  test('the plain SQL reader reads an INSERT with a value as large as Canton’s largest message', async () => {
     const data = INSERTS.replace('one', `\\x${'ab'.repeat(10_000_000)}`);
     const { facts } = await read(HEAD + data + TAIL, [{ table: 'Box "1', columns: ['id'] }], 1_000_000);
     expect(facts['Box "1']).toMatchObject([{ rows: [{ id: '1' }, { id: '2' }, { id: '3' }] }]);
@@ -117,7 +120,7 @@ describe('a plain SQL dump', () => {
   test.each([
     ['COPY', 'COPY app.block (number) FROM stdin;\n7\n\\.\n'],
     ['INSERT', 'INSERT INTO app.block VALUES (7);\n'],
-  ])('gives the rows of a partition that %s loads through its table', async (_, data) => {
+  ])('the plain SQL reader returns the rows of a partition that %s loads through its parent table', async (_, data) => {
     const tables = `CREATE TABLE app.block (
     number bigint
 )
@@ -140,7 +143,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     expect(facts).toEqual({ 'Box "1': [{ schema: 'app', status: 'no-such-column', column: 'twice' }] });
   });
 
-  test('is damaged without its closing line, wherever it is cut', async () => {
+  test('a plain SQL dump counts as damaged without its closing line, wherever it is cut', async () => {
     const bytes = Buffer.from(HEAD + COPY + TAIL);
     const closed = bytes.indexOf('dump complete\n') + 'dump complete\n'.length;
     for (let length = 0; length < closed; length += 1) {
@@ -149,7 +152,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     }
   });
 
-  test('is damaged if it continues after its last line', async () => {
+  test('a plain SQL dump counts as damaged if it continues after its last line', async () => {
     await expect(read(`${HEAD}${COPY}${TAIL}SELECT 1;\n`)).rejects.toThrow('continues after its last line');
     await expect(read(HEAD + COPY + TAIL + HEAD + COPY + TAIL)).rejects.toThrow(DumpDamaged);
   });
@@ -159,7 +162,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     ['with escapes in its strings', HEAD.replace('strings = on', 'strings = off') + COPY],
     ['of several databases', `${HEAD}\\connect other\n`],
     ['without rows', HEAD.slice(0, HEAD.indexOf('--\n-- Data for'))],
-  ])('%s is unknown, not damaged', async (_, text) => {
+  ])('%s is reported as unknown, not as damaged', async (_, text) => {
     await expect(read(text + TAIL)).rejects.toThrow(UnsupportedDump);
   });
 });

@@ -27,7 +27,7 @@ describe('a plain dump for the vault', () => {
     return convertFile(join(folder, 'dump'));
   }
 
-  test('drops psql commands and --clean statements, and keeps data that only resembles them', async () => {
+  test('importing plain SQL drops psql commands and --clean statements, and keeps data that only resembles them', async () => {
     const comment = "COMMENT ON TABLE public.t IS 'it''s\n\\connect other\n';\n";
     const body = `${TABLE}${header('TABLE t', 'COMMENT')}${comment}${ROWS}`;
     const bytes = await convert(dump(body, 'DROP DATABASE ledger;\n'));
@@ -47,7 +47,7 @@ describe('a plain dump for the vault', () => {
     ['+0545', '+0545'],
     ['-03', '-03'],
     ['IST', ''],
-  ])('keeps the zone %s of its time, unless it is ambiguous', async (zone, offset) => {
+  ])('an imported dump keeps the time zone %s of its date, unless it is ambiguous', async (zone, offset) => {
     await writeFile(join(folder, 'dump'), dump(TABLE, `-- Started on 2026-11-21 08:00:00 ${zone}\n`));
     const options = { queries: [], environment: {}, signal: AbortSignal.any([]) };
     expect((await readAndVerifyDumpFile(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
@@ -81,7 +81,7 @@ describe('a plain dump for the vault', () => {
     ],
     ['half of its rows', dump(TABLE + ROWS).split('in a row')[0] ?? '', 'without its last line'],
     ['more after its last line', `${dump(TABLE)}SELECT 1;\n`, 'continues after its last line'],
-  ])('is refused with %s', async (_, sql, message) => {
+  ])('an imported plain dump is refused with %s', async (_, sql, message) => {
     await expect(convert(sql)).rejects.toThrow(message);
   });
 });

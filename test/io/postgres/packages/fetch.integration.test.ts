@@ -64,7 +64,7 @@ describe('PostgreSQL from conda-forge', () => {
   };
   const kept = (cache: string) => readdir(join(root, cache, 'postgres'));
 
-  test('is downloaded once, and unpacked completely into the cache', async () => {
+  test('PostgreSQL is downloaded once, and unpacked completely into the cache', async () => {
     const folder = join(root, 'good/postgres/server-16.2');
     const good = options('good');
     expect(await installPostgresUnlessCached(offer, good)).toEqual({ folder, kept: false });
@@ -96,7 +96,7 @@ describe('PostgreSQL from conda-forge', () => {
     await access(join(one.folder, 'bin/postgres'));
   });
 
-  test('is downloaded through the proxy', async () => {
+  test('PostgreSQL is downloaded through the proxy', async () => {
     await using proxy = await startForwardProxy();
     configureProxyFromEnv({ HTTP_PROXY: `http://127.0.0.1:${proxy.port}` });
     // Nobody listens there but by way of the proxy.
@@ -117,7 +117,7 @@ describe('PostgreSQL from conda-forge', () => {
   test.each([
     ['a mirror without it', () => `${mirror.origin}/t/other`, `${PATH} of 127.0.0.1:PORT: it answers 404`],
     ['a mirror that is no URL', () => 'mirror.bank', 'CONDA_CHANNEL_ALIAS does not start with https:// or http://'],
-  ])('fails by %s, and says so without the token', async (_, channels, why) => {
+  ])('the PostgreSQL download fails by %s, and says so without showing the token', async (_, channels, why) => {
     await expect(installPostgresUnlessCached(offer, options('none', channels()))).rejects.toMatchObject({
       name: 'PostgresNotFetched',
       message: `PostgreSQL was not installed: ${why.replace('PORT', String(mirror.port))}`,
@@ -125,7 +125,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(await kept('none')).toEqual([]);
   });
 
-  test('leaves nothing where it is interrupted', async () => {
+  test('an interrupted PostgreSQL download leaves nothing behind', async () => {
     const interrupt = new AbortController();
     const slow = { ...options('slow', `${mirror.origin}/slow`), signal: interrupt.signal };
     const fetched = installPostgresUnlessCached(offer, slow);
@@ -135,7 +135,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(await kept('slow')).toEqual([]);
   });
 
-  test('each pinned version has matching programs and library', () => {
+  test('each pinned PostgreSQL version has matching programs and library', () => {
     for (const major of [14, 15, 16, 17, 18]) {
       const names = CONDA_PACKAGES.filter(({ path, majors }) => path.startsWith('linux-64/') && majors.includes(major));
       const versions = names.flatMap(({ path }) => /\/(?:postgresql|libpq)-([\d.]+)-/.exec(path)?.[1] ?? []);

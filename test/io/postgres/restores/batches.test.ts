@@ -31,7 +31,7 @@ describe('splitting table data into batches', () => {
     );
   });
 
-  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('COPY batches are damaged if they end with %j', (end) => {
+  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('COPY batches count as damaged if they end with %j', (end) => {
     expect(() => removeEndMarker(Buffer.from(end), 'box')).toThrow('the rows of box are incomplete');
   });
 

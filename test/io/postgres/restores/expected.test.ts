@@ -52,7 +52,7 @@ describe('what a restore will leave out', () => {
     entry(7, 'PUBLICATION', 'all', { sql: 'CREATE PUBLICATION "all" FOR ALL TABLES;' }),
   ];
 
-  test('omits superuser-only objects, missing extensions, and what depends on them', () => {
+  test('a restore omits superuser-only objects, missing extensions, and what depends on them', () => {
     const { leftOut, missing } = predictOmissions(entries, none, facts(false));
     expect(leftOut.map(({ what, why }) => `${what}: ${why}`)).toEqual([
       'EXTENSION postgis: only a superuser may create it',
@@ -66,14 +66,14 @@ describe('what a restore will leave out', () => {
     ]);
   });
 
-  test('an object that rows need is refused instead of omitted, with the first cause', () => {
+  test('an object that table rows depend on fails the restore instead of being left out, with the first cause', () => {
     const table = entry(8, 'TABLE', 'places', { needs: [2] });
     const rows = entry(9, 'TABLE DATA', 'places', { needs: [8], section: 'rows', hasData: true });
     const { missing } = predictOmissions([...entries, table, rows], none, facts(false));
     expect(missing).toMatchObject([{ what: 'TABLE DATA places', make: 'CREATE EXTENSION postgis;' }]);
   });
 
-  test('lists missing roles; a superuser needs those that own something', () => {
+  test('the restore preview lists missing roles; a superuser needs those that own something', () => {
     const all = [
       entry(1, 'TABLE', 'a', { owner: 'absent' }),
       entry(2, 'ACL', 'TABLE a', { section: 'none', sql: 'GRANT SELECT ON TABLE a TO "the auditor";\n', needs: [1] }),
@@ -84,14 +84,14 @@ describe('what a restore will leave out', () => {
     expect(predictOmissions(all, none, facts(false)).missing).toEqual([]);
   });
 
-  test('never advises joining pg_database_owner, which cannot have members', () => {
+  test('the restore preview never advises joining pg_database_owner, which cannot have members', () => {
     const grant = { owner: 'pg_database_owner', sql: 'GRANT USAGE ON SCHEMA public TO postgres;\n' };
     const roles = ['node', 'postgres', 'pg_database_owner'];
     const lines = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
     expect(lines).toEqual({ leftOut: [], missing: [] });
   });
 
-  test('lists SQL that recreates an object, after the roles that it needs', () => {
+  test('the restore preview lists SQL that recreates an object, after the roles that it needs', () => {
     const policy = 'CREATE POLICY few ON public.a FOR SELECT TO node, "the auditor" USING ((id < 5));';
     const aside = { schema: 'public', needs: [2], section: 'none' } as const;
     const all = [
@@ -112,7 +112,7 @@ COMMENT ON VIEW map IS 'x';`,
     ]);
   });
 
-  test('lists the settings and default privileges that the user may not apply', () => {
+  test('the restore preview lists the settings and default privileges that the user may not apply', () => {
     const statements = [
       'ALTER DATABASE old SET "DateStyle" TO \'ISO\';',
       "ALTER DATABASE old SET log_statement TO 'ddl';",
@@ -132,7 +132,7 @@ COMMENT ON VIEW map IS 'x';`,
     expect(predictOmissions([defaults], replaced, facts(true)).leftOut).toEqual([]);
   });
 
-  test('says whose objects an ordinary user cannot reassign, and makes nobody a superuser', () => {
+  test('the restore preview says whose objects an ordinary user cannot reassign, and makes nobody a superuser', () => {
     const all = [entry(1, 'TABLE', 'a', { owner: 'ledger' }), entry(2, 'VIEW', 'b', { owner: 'postgres' })];
     const { leftOut } = predictOmissions(all, none, facts(false, ['node', 'ledger', 'postgres']));
     expect(leftOut.map(({ what, make }) => `${what}: ${make}`)).toEqual([
@@ -154,7 +154,7 @@ describe('what a plan predicts from a receipt', () => {
     superuser: 'CREATE EXTENSION pg_stat_statements;',
   };
 
-  test('lists what to run before the restore, and what to create afterwards', () => {
+  test('a restore plan lists what to run before the restore, and what to create afterwards', () => {
     const lines = listManualRestoreSteps(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
     expect(lines.map(({ when, what }) => `${when}: ${what}`)).toEqual([
       'before: the permission CREATEDB',
@@ -167,7 +167,7 @@ describe('what a plan predicts from a receipt', () => {
     expect(lines[3]?.make).toContain('GRANT CREATE ON TABLESPACE "fast" TO "node";');
   });
 
-  test('lists a missing role’s attributes, and what no dump contains', () => {
+  test('a restore plan lists a missing role’s attributes, and what no dump contains', () => {
     const roles = [
       'CREATE ROLE app LOGIN;',
       'CREATE ROLE node LOGIN;',
@@ -187,7 +187,7 @@ describe('what a plan predicts from a receipt', () => {
     expect(lines.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
   });
 
-  test('lists every role if the server does not answer, and nothing for an older receipt', () => {
+  test('a restore plan lists every role if the server does not answer, and nothing for an older receipt', () => {
     expect(listManualRestoreSteps(notes, undefined, 'app').map(({ what }) => what)).toEqual([
       'the role auditor',
       'the role node',

@@ -104,13 +104,13 @@ describeWithPostgres('a restore with several jobs', () => {
     ['compressed', ['-Z1'], false],
     ['inserted', ['-Z0', '--rows-per-insert=20'], false],
     ['behind_a_command', ['-Z0'], true],
-  ])('equals the original (%s)', async (name, args, isBehind) => {
+  ])('a database restored with several jobs equals the original (%s)', async (name, args, isBehind) => {
     const via = isBehind ? { via: getVia() } : {};
     expect(await restore(name, await dumpDatabase('origin', ...args), via)).toEqual([]);
     expect(await dumpAsSortedSql(server.tools, server.url(name))).toBe(original);
   });
 
-  test('loads one table on as many connections as it has jobs, or as the server gives it', async () => {
+  test('a parallel restore loads one table on as many connections as it has jobs, or as the server gives it', async () => {
     await query('postgres', 'CREATE DATABASE sessions');
     await query(
       'sessions',
@@ -132,7 +132,7 @@ describeWithPostgres('a restore with several jobs', () => {
     }
   });
 
-  test('reports bytes and indexes, and leaves statistics but no setting', async () => {
+  test('a parallel restore reports bytes and indexes, and leaves fresh statistics but no changed setting', async () => {
     const seen: LoadProgress[] = [];
     await restore('analyzed', dump, { onProgress: (progress) => seen.push(progress) });
     expect(seen.some(({ bytes, unindexedBytes }) => bytes < dump.length && unindexedBytes > 0)).toBe(true);
@@ -151,7 +151,7 @@ describeWithPostgres('a restore with several jobs', () => {
     ['LATIN1', ['--inserts']],
     ['SQL_ASCII', []],
     ['SQL_ASCII', ['--inserts']],
-  ])('keeps the bytes of a database in %s %j', async (encoding, args) => {
+  ])('a restore keeps the exact bytes of a database in the encoding %s %j', async (encoding, args) => {
     const name = `${encoding}_${args.length}`.toLowerCase();
     const create = `ENCODING ${encoding} LOCALE 'C'`;
     await query('postgres', `CREATE DATABASE ${name} TEMPLATE template0 ${create}`);
@@ -162,26 +162,29 @@ describeWithPostgres('a restore with several jobs', () => {
     ]);
   });
 
-  test.each([false, true])('keeps bytes that are not UTF-8 in the objects of SQL_ASCII (via: %s)', async (isBehind) => {
-    const name = `raw_${isBehind}`;
-    const create = "ENCODING SQL_ASCII LOCALE 'C'";
-    await query('postgres', `CREATE DATABASE ${name} TEMPLATE template0 ${create}`);
-    await query(
-      name,
-      `DO $$ BEGIN EXECUTE format('CREATE TYPE kind AS ENUM (%1$L); CREATE TABLE box (%1$I kind DEFAULT %1$L);
+  test.each([false, true])(
+    'a restore keeps non-UTF-8 bytes in the objects of a SQL_ASCII database (via: %s)',
+    async (isBehind) => {
+      const name = `raw_${isBehind}`;
+      const create = "ENCODING SQL_ASCII LOCALE 'C'";
+      await query('postgres', `CREATE DATABASE ${name} TEMPLATE template0 ${create}`);
+      await query(
+        name,
+        `DO $$ BEGIN EXECUTE format('CREATE TYPE kind AS ENUM (%1$L); CREATE TABLE box (%1$I kind DEFAULT %1$L);
         INSERT INTO box DEFAULT VALUES; CREATE VIEW seen AS SELECT %1$L::text', convert_from('\\x61e4ff', 'SQL_ASCII')); END $$`,
-    );
-    const via = isBehind ? { via: getVia() } : {};
-    expect(await restore(`${name}_copy`, await dumpDatabase(name), { create, ...via })).toEqual([]);
-    expect(await dumpAsSortedSql(server.tools, server.url(`${name}_copy`))).toBe(
-      await dumpAsSortedSql(server.tools, server.url(name)),
-    );
-  });
+      );
+      const via = isBehind ? { via: getVia() } : {};
+      expect(await restore(`${name}_copy`, await dumpDatabase(name), { create, ...via })).toEqual([]);
+      expect(await dumpAsSortedSql(server.tools, server.url(`${name}_copy`))).toBe(
+        await dumpAsSortedSql(server.tools, server.url(name)),
+      );
+    },
+  );
 
   test.each([
     ['rows', 'CHECK CONSTRAINT public.events events_id_check'],
     ['index', 'CONSTRAINT public.events events_hook_excl'],
-  ])('loads all rows if a constraint is refused while other jobs run (%s)', async (at, what) => {
+  ])('a parallel restore loads all rows if a constraint is refused while other jobs run (%s)', async (at, what) => {
     const database = `refused_${at}`;
     const leftOut = await restore(database, dump, { hook: [at, `RAISE 'refused'`] });
     expect(leftOut).toMatchObject([{ what, why: 'refused', required: true }]);
@@ -190,7 +193,7 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(await dumpAsSortedSql(server.tools, server.url(database))).toBe(original);
   });
 
-  test('keeps backslashes of a server without standard_conforming_strings', async () => {
+  test('a parallel restore keeps backslashes of a server without standard_conforming_strings', async () => {
     await query('postgres', 'CREATE DATABASE escaped');
     await query(
       'escaped',
@@ -206,7 +209,7 @@ describeWithPostgres('a restore with several jobs', () => {
   test.each([
     ['rows', 'RAISE disk_full', 'DatabaseUnavailable', /Free some space on the server's disk/],
     ['rows', 'PERFORM pg_terminate_backend(pg_backend_pid())', 'DatabaseUnavailable', /run again/],
-  ])('stops all jobs if one fails: %s, %s', async (at, sql, name, text) => {
+  ])('a parallel restore stops all jobs if one fails: %s, %s', async (at, sql, name, text) => {
     const database = `failed_${at}_${hash('md5', sql)}`;
     const error = await restore(database, dump, { hook: [at, sql] }).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ name });
@@ -215,7 +218,7 @@ describeWithPostgres('a restore with several jobs', () => {
   });
 
   test.each(['directly', 'behind_a_command'])(
-    'does not wait for an index when it is aborted, and the server stops building it (%s)',
+    'a parallel restore does not wait for an index when it is aborted, and the server stops building it (%s)',
     async (how) => {
       const database = `aborted_${how}`;
       const abort = new AbortController();

@@ -86,7 +86,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     isolated.restore(name, CUSTOM_DUMP, () => splitIntoChunks(dump, 9999), options);
 
   test.each(Object.entries(BROKEN))(
-    'is restored with all rows, and fails a restore test: %s',
+    'a dump with a rejected object is restored with all rows, but fails a restore test: %s',
     async (name, [sql, what]) => {
       const dump = await dumpNewDatabase(name, sql);
       const leftOut = await restore(`${name}_copy`, dump);
@@ -100,7 +100,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     },
   );
 
-  test('passes a restore test if the refusal is only due to roles that the test server lacks', async () => {
+  test('a restore test passes if objects are rejected only for roles that the test server lacks', async () => {
     const dump = await dumpNewDatabase(
       'roles',
       `CREATE ROLE reader; CREATE TABLE box (name text); CREATE POLICY own ON box TO reader USING (true);
@@ -123,7 +123,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     ]);
   });
 
-  test('fails if the rows themselves are refused', async () => {
+  test('a restore fails if the server rejects the rows themselves', async () => {
     const dump = await dumpNewDatabase('typed', `CREATE TABLE box AS SELECT 'a'::text id`);
     await expect(
       restore('typed_copy', dump, { 'TABLE box': { sql: 'CREATE TABLE public.box (id int);' } }),
@@ -132,7 +132,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     });
   });
 
-  test('keeps the rows of a table whose access method is missing', async () => {
+  test('a restore keeps the rows of a table whose access method is missing', async () => {
     const dump = await dumpNewDatabase('columns', 'CREATE TABLE box AS SELECT 7 id');
     const leftOut = await restore('columns_copy', dump, { 'TABLE box': { accessMethod: 'columnar' } });
     expect(leftOut).toMatchObject([{ make: 'ALTER TABLE "public"."box" SET ACCESS METHOD "columnar";' }]);
@@ -160,7 +160,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('real', 'TABLE box; TABLE job')).toEqual(['7', '8']);
   });
 
-  test('computes a materialized view under the database’s own settings', async () => {
+  test('a restore computes a materialized view under the database’s own settings', async () => {
     const dump = await dumpNewDatabase(
       'zoned',
       `ALTER DATABASE zoned SET timezone = 'Asia/Tokyo'; ALTER DATABASE zoned SET array_nulls = off;
@@ -172,7 +172,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('zoned_copy', 'TABLE days')).toEqual(['2026-01-02,true']);
   });
 
-  test('lists our own sessions without opening another, which would block a rename', async () => {
+  test('a restore lists our own sessions without opening another, which would block a rename', async () => {
     await query('postgres', 'CREATE DATABASE watched');
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);
@@ -184,7 +184,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     }
   });
 
-  test('cannot run a psql meta-command through `via`', async () => {
+  test('a dump cannot run a psql meta-command when it is restored through `via`', async () => {
     const source = { url: server.url('postgres'), via: `env "PATH=${server.tools}:/usr/bin:/bin"` };
     const session = await openSession(parseConnection(source), options);
     const help = execFileSync(join(server.tools, 'psql'), ['--help=commands']).toString();

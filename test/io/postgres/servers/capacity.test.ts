@@ -23,6 +23,6 @@ test.each([
   expect(parseCores(`Name:\tpostgres\nCpus_allowed:\tff\nCpus_allowed_list:\t${list}\n`, quota)).toBe(cores);
 });
 
-test('a server without these files has no known cores', () => {
+test('a server’s core count is unknown if its CPU and quota files are missing', () => {
   expect(parseCores('', '')).toBeUndefined();
 });

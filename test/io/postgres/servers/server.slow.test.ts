@@ -33,7 +33,7 @@ const listens = async (port: number) => {
 };
 
 describeWithPostgres('a throw-away PostgreSQL', () => {
-  test('answers over TCP and over its socket, and leaves nothing behind when stopped', async () => {
+  test('a temporary PostgreSQL answers over TCP and over its socket, and leaves nothing behind when stopped', async () => {
     const server = await startThrowawayPostgres({ settings: { work_mem: '5MB' } });
     const socket = `postgres://postgres:${server.password}@/postgres?host=${server.socketDir}&port=${server.port}`;
     expect(await ask(server.url('postgres'), 'SHOW server_version')).toEqual([expect.stringContaining(server.version)]);
@@ -43,7 +43,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(server.port)).toBe(false);
   });
 
-  test('refuses connections without the password', async () => {
+  test('a temporary PostgreSQL refuses connections without the password', async () => {
     const server = await startThrowawayPostgres();
     try {
       await expect(ask(server.url('postgres').replace(server.password, 'wrong'), 'SELECT 1')).rejects.toThrow(
@@ -54,7 +54,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     }
   });
 
-  test('dies with a process that is killed', async () => {
+  test('a temporary PostgreSQL exits when its parent process is killed', async () => {
     const module = pathToFileURL(join(import.meta.dirname, '../../../../src/io/postgres/servers/server.ts')).href;
     const script = `import { startThrowawayPostgres } from ${JSON.stringify(module)};
       const server = await startThrowawayPostgres(); process.stdout.write(server.port + ' ' + server.socketDir);
@@ -71,7 +71,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(Number(port))).toBe(false);
   });
 
-  test('stops when the signal aborts', async () => {
+  test('a temporary PostgreSQL stops when the signal aborts', async () => {
     const abort = new AbortController();
     const server = await startThrowawayPostgres({ signal: abort.signal });
     abort.abort();
@@ -79,7 +79,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(server.port)).toBe(false);
   });
 
-  test('a server that cannot start reports why, and leaves no folder', async () => {
+  test('a temporary PostgreSQL that cannot start reports why, and leaves no folder', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     await chmod(dir, 0o755);
     try {

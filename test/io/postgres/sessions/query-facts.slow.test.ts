@@ -105,7 +105,7 @@ describeWithPostgres('queries for a database’s facts', () => {
     amount: fc.option(fc.constantFrom('1.50', '1.500', 'NaN', '-0.001')),
   });
   type Row = typeof row extends fc.Arbitrary<infer T> ? T : never;
-  test('SQL gives the same answers as any dump of the same state', async () => {
+  test('a query gives the same answers on a live database as on any dump of the same state', async () => {
     const queries = [
       { table: 'whole', columns: ['name', 'count', 'bytes', 'yes', 'amount'] },
       { table: 'by_name', columns: ['name'], max: 'count' },
@@ -134,7 +134,7 @@ describeWithPostgres('queries for a database’s facts', () => {
     await fc.assert(fc.asyncProperty(fc.array(row, { maxLength: 12 }), law), { numRuns: 6 });
   });
 
-  test('find a table in every schema, with partitions and missing columns, but no views or child tables', async () => {
+  test('queries find a table in every schema, with partitions and missing columns, but no views or child tables', async () => {
     await client.query(`
       CREATE SCHEMA one; CREATE SCHEMA two; CREATE SCHEMA views;
       CREATE TABLE one.log (id int, at bigint);

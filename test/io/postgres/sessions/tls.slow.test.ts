@@ -100,14 +100,14 @@ describeWithTls('a session with a server that speaks TLS', () => {
     ['over TCP', {}],
     ['behind a command', { via: 'env WHO=me' }],
   ] as const;
-  test.each(ways)('verifies it by the root certificate and by name (%s)', async (_, via) => {
+  test.each(ways)('a TLS session verifies the server by root certificate and by name (%s)', async (_, via) => {
     expect(await encrypted('localhost', { ...via, sslRootCert: root() })).toBe(true);
     const strange = { name: 'ServerNotVerified', kind: 'refused' };
     await expect(encrypted('localhost', { ...via, sslRootCert: other() })).rejects.toMatchObject(strange);
     await expect(encrypted('127.0.0.1', { ...via, sslRootCert: root() })).rejects.toMatchObject(strange);
   });
 
-  test.each(ways)('does what sslmode says (%s)', async (_, via) => {
+  test.each(ways)('a TLS session does what sslmode says (%s)', async (_, via) => {
     const mode = (name: string) => ({ ...via, query: `?sslmode=${name}` });
     expect(await encrypted('127.0.0.1', mode('disable'))).toBe(false);
     for (const name of ['prefer', 'require']) expect(await encrypted('127.0.0.1', mode(name))).toBe(true);

@@ -23,7 +23,7 @@ describe('an archive of pgBackRest', () => {
     );
   }
 
-  test('covers the time from its first good backup to its last commit, across folders', async () => {
+  test('a WAL archive covers the time from its first good backup to its last commit, across folders', async () => {
     const archive = await read({
       backups: [{ ...backup('1:4093', 5), error: true }, backup('1:4094', 10)],
       segments: { '1:4093': [], '1:4094': [], '1:4095': [at(20)], '1:4096': [at(30), at(40.5)], '1:4097': [] },
@@ -33,7 +33,7 @@ describe('an archive of pgBackRest', () => {
     expect(await archive.planRecovery(at(41))).toMatchObject({ stop: { lsn: '1/50' } });
   });
 
-  test('is read from the repository that is left', async () => {
+  test('a WAL archive is read from the remaining repository if another is lost', async () => {
     const archive = await read({ backups: [backup('1:1', 10)], segments: { '1:1': [at(20)] }, hasLostRepo: true });
     expect(archive).toMatchObject({ to: at(20), unusable: ['repo2 (missing stanza path)'] });
   });
@@ -59,7 +59,7 @@ describe('an archive of pgBackRest', () => {
       expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
     });
 
-    test('does not fill a gap in the new timeline with a WAL file from the old one', async () => {
+    test('recovery does not fill a gap in the new timeline with a WAL file from the old one', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:5': [at(80)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);
     });
@@ -70,7 +70,7 @@ describe('an archive of pgBackRest', () => {
       expect(archive).toMatchObject({ timeline: 1, newest: formatSegmentName('1:6'), to: at(91) });
     });
 
-    test('needs a base backup of the new timeline if its history is not archived', async () => {
+    test('recovery needs a base backup of the new timeline if its history is not archived', async () => {
       const segments = { ...abandoned, '2:3': [at(60)], '2:4': [] };
       await expect(read({ backups, segments })).rejects.toThrow('no base backup that leads to timeline 2');
       const archive = await read({ backups: [...backups, backup('2:4', 70)], segments });
@@ -80,7 +80,7 @@ describe('an archive of pgBackRest', () => {
 
   const good = { backups: [backup('1:1', 10)], segments: { '1:1': [] } };
   const name = formatSegmentName('1:2');
-  test('does not have a file that is still being pushed', async () => {
+  test('a WAL file that is still being uploaded does not count as archived', async () => {
     const files = { [`${name.slice(0, 16)}/${name}-ab.gz.pgbackrest.tmp`]: 'half' };
     expect(await read({ ...good, files })).toMatchObject({ newest: formatSegmentName('1:1') });
   });
@@ -92,12 +92,12 @@ describe('an archive of pgBackRest', () => {
     ['has no base backup', { segments: { '1:2': [] } }],
     ['cannot be read', { info: { not: 'a list' } }],
     ['is damaged', { files: { [`${name.slice(0, 16)}/${name}-ab.lz4`]: 'cut' } }],
-  ])('cannot be used: %s', async (why, change) => {
+  ])('a WAL archive is reported as unusable: %s', async (why, change) => {
     const error = { name: 'ArchiveUnusable', message: expect.stringContaining(why) };
     await expect(read({ ...good, ...change })).rejects.toMatchObject(error);
   });
 
-  test('cannot be read where pgBackRest is not installed', async () => {
+  test('a WAL archive cannot be read without pgBackRest installed', async () => {
     const reading = readArchiveRecoverableSpans(
       createPgBackRestClient({ stanza: 'main', via: [] }, { PATH: join(folder, 'none') }),
     );

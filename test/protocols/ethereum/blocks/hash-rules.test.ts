@@ -70,15 +70,15 @@ describe('the hash of a legacy IBFT header', () => {
     );
   const EXPECTED = '0xcefefd3ade63a5955bca4562ed840b67f39e74df217f7e5f7241a6e9552cca70';
 
-  test('is the one that GoQuorum’s test expects', () => {
+  test('a legacy IBFT header’s hash matches GoQuorum’s test vector', () => {
     expect(hashBy(header({ extra: extra('c0') }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('is the same with committed seals', () => {
+  test('committed seals do not change a legacy IBFT header’s hash', () => {
     expect(hashBy(header({ extra: extra(`f843b841${'07'.repeat(65)}`) }), 'ibft')).toBe(EXPECTED);
   });
 
-  test('is the hash of the raw bytes if data follows the list, as in GoQuorum', () => {
+  test('a legacy IBFT header is hashed as raw bytes if data follows its extra data list, as in GoQuorum', () => {
     const trailing = header({ extra: Buffer.concat([extra('c0'), Uint8Array.of(1, 2, 3)]) });
     expect(rules(trailing)).toEqual(['keccak']);
     expect(() => hashBy(trailing, 'ibft')).toThrow(BlockDamaged);
@@ -117,13 +117,13 @@ describe('the hash of a BFT header', () => {
     ['a list of six', RLP.encode([...kept, 1, seals, 1])],
     ['a list of five with a string for the seals', RLP.encode([...kept, 1, zeros(3)])],
     ['a list that is longer than it', bytes('c501')],
-  ])('is the hash of the raw header if extra data is %s', (_what, extra) => {
+  ])('a BFT header is hashed as raw bytes if its extra data is %s', (_what, extra) => {
     const encoded = header({ number: 1, extra });
     expect(rules(encoded)).toEqual(['keccak']);
     expect(hashBy(encoded)).toBe(toHex(keccak(encoded)));
   });
 
-  test('is not asked for without the family’s mix hash', () => {
+  test('BFT hash rules are not tried on a header without the Istanbul mix hash', () => {
     expect(rules(header({ number: 1, mix: zeros(32), extra: RLP.encode([...kept, 1, seals]) }))).toEqual(['keccak']);
   });
 });

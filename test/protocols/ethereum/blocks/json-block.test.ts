@@ -73,7 +73,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));
   });
 
-  test('has its ommers, each asked for by itself', async () => {
+  test('a block rebuilt from JSON includes its ommers, each requested separately', async () => {
     const [header] = RLP.decode((await buildToyChain([{}])).blocks[0] ?? zeros(0)) as Uint8Array[][];
     const { bytes, json, ommers } = await oneOf({ ommers: [header ?? [], header ?? []] });
     expect(rebuild(json, ommers)).toEqual(Uint8Array.from(bytes));
@@ -81,13 +81,13 @@ describe('a block rebuilt from its JSON', () => {
     expect(() => rebuild(json, [ommers[0], { ...ommers[1], timestamp: '0x5' }])).toThrow('its ommers hash is');
   });
 
-  test('derives a signature’s parity from v if nothing else is given', async () => {
+  test('rebuilding a block derives a signature’s parity from v if nothing else is given', async () => {
     const { bytes, json } = await oneOf({ transactions: [typed(2, [...FEES, ...SIGNED])] });
     const [{ yParity: _, ...shown } = {}] = json['transactions'] as Record<string, unknown>[];
     expect(rebuild({ ...json, transactions: [shown] }, [])).toEqual(Uint8Array.from(bytes));
   });
 
-  test('is refused with another miner than the header has, as some clients show it on Clique', async () => {
+  test('a JSON block is refused if its miner differs from the header’s, as some clients report on Clique', async () => {
     const { json } = await oneOf({});
     const miner = `0x${'ab'.repeat(20)}`;
     expect(() => rebuild({ ...json, miner }, [])).toThrow(/^a block cannot be rebuilt .* but the node says 0x/);
@@ -95,7 +95,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(() => rebuild({ ...json, miner }, [])).toThrow(named as unknown as Error);
   });
 
-  test('is refused with another body than the header commits to, though the hash is right', async () => {
+  test('a JSON block is refused if its body differs from what the header commits to, though the hash is right', async () => {
     const { json } = await oneOf({ transactions: [legacy(27), legacy(28)], withdrawals: [[1, 2, zeros(20), 4]] });
     const [first, second] = json['transactions'] as unknown[];
     for (const changed of [
@@ -117,13 +117,13 @@ describe('a block rebuilt from its JSON', () => {
     ['a type of transaction that is not known', { transactions: [{ type: '0x7e' }] }],
     ['a later field of the header without those before it', { blobGasUsed: '0x0' }],
     ['a hash that is none', { hash: '0x12' }],
-  ])('is refused for %s', async (_, changed) => {
+  ])('a JSON block is refused for %s', async (_, changed) => {
     const { json } = await oneOf({});
     const named = expect.objectContaining({ name: 'BlockNotRebuilt' });
     expect(() => rebuild({ ...json, ...changed }, [])).toThrow(named as unknown as Error);
   });
 
-  test('is refused where there is no block at all', () => {
+  test('rebuilding a block from JSON fails if there is no block at all', () => {
     const named = expect.objectContaining({ name: 'BlockNotRebuilt' });
     for (const nothing of [null, undefined, '0x', []])
       expect(() => rebuild(nothing, [])).toThrow(named as unknown as Error);
@@ -131,7 +131,7 @@ describe('a block rebuilt from its JSON', () => {
 });
 
 describe('RLP that is written', () => {
-  test('is as EthereumJS writes it, at every length at which its form changes', () => {
+  test('RLP encoding matches EthereumJS at every length where the format changes', () => {
     for (const length of [0, 1, 2, 55, 56, 57, 255, 256, 65_535, 65_536]) {
       for (const fill of [0, 0x7f, 0x80]) {
         const item: RlpItem = [zeros(length, fill), [], [[zeros(1, fill)]]];

@@ -26,11 +26,11 @@ describe('Keccak-256', () => {
   test.each([
     ['', '0xc5d2460186f7233c927e7db2dcc703c0e500b653ca82273b7bfad8045d85a470'],
     ['abc', '0x4e03657aea45a94fc7d47ba826c8d667c0d1e6e33a64a036ec44f58fa12d6c45'],
-  ])('the hash of "%s" matches the published value', (text, digest) => {
+  ])('the Keccak-256 hash of "%s" matches the published value', (text, digest) => {
     expect(toHex(keccak(Buffer.from(text)))).toBe(digest);
   });
 
-  test('matches hash-wasm for any input, in one part or two', async () => {
+  test('Keccak-256 matches hash-wasm for any input, in one part or two', async () => {
     await fc.assert(
       fc.asyncProperty(message, message, async (first, second) => {
         expect(toHex(keccak(first))).toBe(`0x${await theirs(first, 256)}`);
@@ -47,7 +47,7 @@ describe('Keccak-256', () => {
     expect(first).toEqual(copy);
   });
 
-  test('has the constants of the standard, first and last', () => {
+  test('Keccak-256 uses the standard’s first and last round constants', () => {
     const constants = computeRoundConstants();
     expect([constants[0], constants[1], constants[23]]).toEqual([1n, 0x8082n, 0x8000000080008008n]);
   });

@@ -17,7 +17,7 @@ const { item } = fc.letrec<{ item: Input }>((tie) => ({
 }));
 
 describe('an item of RLP', () => {
-  test('its boundaries match another encoder’s', () => {
+  test('an RLP item’s boundaries match another encoder’s', () => {
     fc.assert(
       fc.property(item, fc.uint8Array({ maxLength: 3 }), (value, after) => {
         const encoded = RLP.encode(value);
@@ -29,7 +29,7 @@ describe('an item of RLP', () => {
     );
   });
 
-  test('truncated input is refused, and has no length until its header is complete', () => {
+  test('truncated RLP input is refused, and has no length until its header is complete', () => {
     fc.assert(
       fc.property(item, fc.nat(), (value, at) => {
         const encoded = RLP.encode(value);
@@ -47,13 +47,13 @@ describe('an item of RLP', () => {
     ['a list’s long form for a short one', `f803${'010203'}`],
     ['a length of eight bytes', `bf${'ff'.repeat(8)}00`],
     ['nothing', ''],
-  ])('is refused if it is %s', (_what, hex) => {
+  ])('an RLP item is refused if it is %s', (_what, hex) => {
     expect(() => findItemEnd(bytes(hex), 0, hex.length / 2)).toThrow(RlpInvalid);
   });
 });
 
 describe('an RLP list', () => {
-  test('reports the offsets of a list’s items', () => {
+  test('the RLP reader reports the offsets of a list’s items', () => {
     const into: number[] = [];
     const list = RLP.encode([Uint8Array.of(1), new Uint8Array(60), [Uint8Array.of(2)]]);
     expect(readItemOffsets(list, 0, list.length, into)).toBe(3);
@@ -63,12 +63,12 @@ describe('an RLP list', () => {
   test.each([
     ['a string', '83010203'],
     ['a list whose last item is longer than itself', 'c28301'],
-  ])('is not %s', (_what, hex) => {
+  ])('%s is rejected as an RLP list', (_what, hex) => {
     expect(() => readItemOffsets(bytes(hex), 0, hex.length / 2, [])).toThrow(RlpInvalid);
   });
 
   // What recurses would end in a stack overflow.
-  test('may be nested a million deep in an item that is only passed over', () => {
+  test('a skipped RLP item may be nested a million levels deep', () => {
     let depth = 0;
     let length = 0;
     const deep = Buffer.alloc(5_000_000, 0xc0);
@@ -95,7 +95,7 @@ describe('an RLP number', () => {
     ['7f', 127],
     ['820400', 1024],
     ['871fffffffffffff', Number.MAX_SAFE_INTEGER],
-  ])('%s is %s', (hex, value) => {
+  ])('the RLP number %s decodes to %s', (hex, value) => {
     const read = () => readRlpInteger(bytes(hex), 0, hex.length / 2);
     if (value === undefined) expect(read).toThrow(RlpInvalid);
     else expect(read()).toBe(value);

@@ -58,16 +58,19 @@ async function findsEachBit(name: string, bytes: Buffer, numRuns: number): Promi
 }
 
 describe('one flipped bit is found, or the blocks are the same', () => {
-  test.each(readdirSync(ARCHIVES).filter((name) => name.includes('.er')))('in %s', async (name) => {
-    await findsEachBit(name, readFileSync(join(ARCHIVES, name)), 250);
-  });
+  test.each(readdirSync(ARCHIVES).filter((name) => name.includes('.er')))(
+    'a flipped bit in %s is detected, or leaves the blocks unchanged',
+    async (name) => {
+      await findsEachBit(name, readFileSync(join(ARCHIVES, name)), 250);
+    },
+  );
 
   test.each<[string, (bytes: Buffer) => Buffer, number]>([
     ['a.tar', (bytes) => writeTar([{ name: 'a.rlp', bytes }]), 250],
     ['a.tar.gz', (bytes) => gzipSync(writeTar([{ name: 'a.rlp', bytes }])), 250],
     ['a.tar.zst', (bytes) => zstdCompressSync(writeTar([{ name: 'a.rlp', bytes }])), 250],
     ['a.rlp.bz2', (bytes) => execFileSync('bzip2', { input: bytes }), 100],
-  ])('in %s', async (name, pack, runs) => {
+  ])('a flipped bit in %s is detected, or leaves the blocks unchanged', async (name, pack, runs) => {
     await findsEachBit(name, pack(blocks), runs);
   });
 });

@@ -47,7 +47,7 @@ describe('an era archive', () => {
     ['.era1', 7, 11, '0xda78100d'],
     ['1a7580dc', 34, 38, '0x1a7580dc'],
     ['d226371d', 40, 54, '0xd226371d'],
-  ])('a file from geth, %s, verifies', async (part, first, last, hash) => {
+  ])('an era archive from geth, %s, verifies', async (part, first, last, hash) => {
     const { name, bytes } = archive(part);
     const [report, ...others] = await verify(name, bytes);
     expect(others).toEqual([]);
@@ -59,7 +59,7 @@ describe('an era archive', () => {
     ['that is cut', (bytes: Buffer) => bytes.subarray(0, -9), 'the archive ends after'],
     ['with bytes behind it', (bytes: Buffer) => Buffer.concat([bytes, bytes]), 'bytes follow the index'],
     ['with an empty record of receipts', (bytes: Buffer) => withRecord(bytes, 8, 5), 'receipts without a header'],
-  ])('%s is damaged', async (_what, change, text) => {
+  ])('%s is reported as damaged', async (_what, change, text) => {
     const { name, bytes } = archive('.era1');
     expect(problems(await verify(name, change(bytes)))).toContain(text);
   });
@@ -180,7 +180,7 @@ describe('a tar archive', () => {
       { name: 'p', type: 'x', bytes: Buffer.from('16 comment=hide\n') },
       'unsupported attribute "comment"',
     ],
-  ])('with %s is refused', async (_what, entry, text) => {
+  ])('a tar archive with %s is refused', async (_what, entry, text) => {
     const refused = verify('a.tar', writeTar([...two(), entry]));
     await expect(refused).rejects.toThrow(TarEntryRefused);
     await expect(refused).rejects.toThrow(text);
@@ -203,20 +203,20 @@ describe('a tar archive', () => {
 });
 
 describe('a file in bzip2', () => {
-  test('an intact file verifies', async () => {
+  test('an intact bzip2 file verifies', async () => {
     expect(await verify('a.rlp.bz2', bzip2(blocks(0, 6)))).toMatchObject([
       { compression: 'bzip2', blocks: 6, problems: [] },
     ]);
   });
 
-  test('a file that is truncated, or followed by other bytes, is damaged', async () => {
+  test('a bzip2 file that is truncated, or followed by other bytes, is reported as damaged', async () => {
     const bytes = bzip2(blocks(0, 6));
     for (const wrong of [bytes.subarray(0, -5), Buffer.concat([bytes, Buffer.from('more')])]) {
       expect(problems(await verify('a.rlp.bz2', wrong))).toContain('CompressionDamaged: bzip2');
     }
   });
 
-  test('may have several parts, but no empty one', async () => {
+  test('a bzip2 file may have several streams, but no empty one', async () => {
     const one = bzip2(blocks(0, 3));
     const other = bzip2(blocks(3, 6));
     const empty = bzip2(Buffer.of());

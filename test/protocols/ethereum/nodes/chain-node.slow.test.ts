@@ -75,7 +75,7 @@ describe('reading blocks from a node', () => {
     ['a resource that is not found', { error: { code: -32001, message: 'unauthorized' } }],
     ['words of its own', { error: { code: -32000, message: 'this endpoint is for wallets' } }],
     ['nothing', { error: { code: 0, message: '' } }],
-  ])('come through a proxy that answers %s to all but eth_ methods', async (_, refusal) => {
+  ])('blocks are read through a proxy that answers %s to all but eth_ methods', async (_, refusal) => {
     await using watched = await fixture();
     // Who it is, and both ways to get a block raw.
     watched.fake.plan(refusal, refusal, refusal);
@@ -167,7 +167,7 @@ describe('reading blocks from a node', () => {
     expect({ blocks, most: state.most }).toEqual({ blocks: COUNT, most: 2 });
   });
 
-  test('requests stop when the reader does', async () => {
+  test('block requests stop when the reader does', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     const { node, state } = seen(watched);
     watched.fake.onRequest((before) => (before === 3 ? watched.fake.plan('silence') : undefined));
@@ -203,7 +203,7 @@ describe('a faulty node', () => {
     ['NotJsonRpc', 'left out', 'node-1 does not speak JSON-RPC'],
     ['NodeRefused', 'too large', 'error -32003: response too large'],
     ['NodeRefused', { error: { code: -32000, message: 'out of luck' } }, 'error -32000: out of luck'],
-  ])('fails with %s if it answers %j for one block', async (name, fault, message) => {
+  ])('reading blocks fails with %s if the node answers %j for one block', async (name, fault, message) => {
     await using watched = await fixture();
     watched.fake.spoil(70, fault);
     const error = await captureRejection(read(watched));
@@ -211,7 +211,7 @@ describe('a faulty node', () => {
     expect(dumpError(error)).not.toContain(SECRET_PATH);
   });
 
-  test('fails with OtherBlock, passing on no bytes, if it returns the wrong block', async () => {
+  test('reading blocks fails with OtherBlock, passing on no bytes, if the node returns the wrong block', async () => {
     await using watched = await fixture();
     watched.fake.spoil(70, { bytes: chain.blocks[OTHER] ?? new Uint8Array() });
     let blocks = 0;
@@ -225,13 +225,13 @@ describe('a faulty node', () => {
     expect(blocks).toBeLessThanOrEqual(70);
   });
 
-  test('fails with AnswerUnreadable if extra data follows the block', async () => {
+  test('reading blocks fails with AnswerUnreadable if extra data follows the block', async () => {
     await using watched = await fixture();
     watched.fake.spoil(3, { bytes: Buffer.concat([chain.blocks[3] ?? Buffer.alloc(0), Buffer.alloc(1)]) });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'AnswerUnreadable' });
   });
 
-  test('fails with NodeWentBackwards if its head drops below the block being read', async () => {
+  test('reading blocks fails with NodeWentBackwards if the node’s head drops below the block being read', async () => {
     await using watched = await fixture();
     watched.fake.onRequest((before) => (before >= 4 ? watched.fake.setHead(60) : undefined));
     expect(await captureRejection(read(watched))).toMatchObject({
@@ -240,7 +240,7 @@ describe('a faulty node', () => {
     });
   });
 
-  test('fails with BlockNotRebuilt if a block’s JSON does not match its hash', async () => {
+  test('reading blocks fails with BlockNotRebuilt if a block’s JSON does not match its hash', async () => {
     await using watched = await fixture({ dialect: 'json-only' });
     watched.fake.spoil(9, { bytes: chain.blocks[9] ?? new Uint8Array(), hash: `0x${'ab'.repeat(32)}` });
     expect(await captureRejection(read(watched))).toMatchObject({ name: 'BlockNotRebuilt' });
@@ -257,7 +257,7 @@ describe('a faulty node', () => {
     ['RpcUnavailable', { status: 502 }],
     ['HostUnreachable', 'drop'],
     ['RequestTimedOut', 'silence'],
-  ])('fails with %s after three attempts, with pauses between them', async (name, fault) => {
+  ])('reading blocks fails with %s after three attempts, with pauses between them', async (name, fault) => {
     await using watched = await fixture({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
     watched.fake.plan(fault, fault, fault);
     const error = await captureRejection(watched.node.fetchHead());
@@ -272,7 +272,7 @@ describe('a faulty node', () => {
     ['NodeRefused', { error: { code: -32000, message: 'no' } }],
     ['RpcRefused', { status: 403 }],
     ['EncodedBody', 'gzip bomb'],
-  ])('fails with %s at once, since a retry cannot help', async (name, fault) => {
+  ])('reading blocks fails with %s at once, since a retry cannot help', async (name, fault) => {
     await using watched = await fixture();
     watched.fake.plan(fault);
     expect(await captureRejection(watched.node.fetchHead())).toMatchObject({ name });
@@ -281,14 +281,14 @@ describe('a faulty node', () => {
 });
 
 describe('querying a node’s chain', () => {
-  test('returns its head', async () => {
+  test('a node’s head block is returned', async () => {
     await using watched = await fixture();
     expect(await watched.node.fetchHead()).toBe(LAST);
     watched.fake.setHead(0);
     expect(await watched.node.fetchHead()).toBe(0);
   });
 
-  test.each<Dialect>(['geth', 'besu'])('returns its last final block, and none for %s', async (dialect) => {
+  test.each<Dialect>(['geth', 'besu'])('a node’s last final block is returned, and none for %s', async (dialect) => {
     await using watched = await fixture({ dialect });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
     watched.fake.setFinalized(0);
@@ -297,12 +297,12 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
-  test('has no final block if the node does not know the `finalized` tag', async () => {
+  test('no final block is returned if the node does not know the `finalized` tag', async () => {
     await using watched = await fixture({ dialect: 'quorum' });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('has no final block if only the `finalized` tag gives error -32603', async () => {
+  test('no final block is returned if only the `finalized` tag gives error -32603', async () => {
     await using watched = await fixture();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
@@ -318,7 +318,7 @@ describe('querying a node’s chain', () => {
     ]);
   });
 
-  test('has no final block if the node calls the tag invalid', async () => {
+  test('no final block is returned if the node calls the `finalized` tag invalid', async () => {
     await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
@@ -334,7 +334,7 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
-  test('returns block hashes in the requested order, and none for a missing block', async () => {
+  test('block hashes are returned in the requested order, and none for a missing block', async () => {
     await using watched = await fixture();
     watched.fake.plan({ answers: 'reversed' });
     expect(await watched.node.fetchHashes([LAST, 0, 5, COUNT])).toEqual([
@@ -347,7 +347,7 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchHashes([])).toEqual([]);
   });
 
-  test('never returns another block’s hash', async () => {
+  test('a hash query never returns another block’s hash', async () => {
     await using watched = await fixture();
     watched.fake.spoil(7, { bytes: chain.blocks[8] ?? new Uint8Array() });
     expect(await captureRejection(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });

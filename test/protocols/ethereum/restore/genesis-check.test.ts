@@ -36,7 +36,7 @@ describe('a genesis file', () => {
     expect(findGenesisDifferences({ ...genesis, parentHash: '0x0', mixHash: '0x00' }, block, keccak)).toEqual([]);
   });
 
-  test('has its accounts compared if parts of them are null, and left out if they cannot be read', () => {
+  test('a genesis file’s accounts are compared if parts of them are null, and skipped if unreadable', () => {
     const withAccount = (account: object) => ({ ...genesis, alloc: { ['22'.repeat(20)]: account } });
     expect(findGenesisDifferences(withAccount({ balance: '1', code: null, storage: null }), block, keccak)).toEqual([
       'alloc',

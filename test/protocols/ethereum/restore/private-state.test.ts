@@ -17,16 +17,19 @@ test.each([
   ['besu', 'its privacy marker', precompile(0x7e), 2709, true],
   ['besu', 'v 37, which is chain 1', CONTRACT, 37, false],
   ['geth', 'v 37, which is chain 1', CONTRACT, 37, false],
-] as const)('for %s, whether a transaction with %s is private', async (client, _, to, v, isPrivate) => {
-  const transactions = [...buildToyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
-  const { blocks } = await buildToyChain([{}, { transactions: buildToyTransactions(3) }, { transactions }]);
-  const scanner = createPrivateTransactionScanner(client);
-  const bytes = Buffer.concat(blocks);
-  for (let at = 0; at < bytes.length; at += 100) scanner.push(bytes.subarray(at, at + 100));
-  expect([scanner.getFirstBlock(), scanner.getHashes()]).toEqual(
-    isPrivate ? [2, [`0x${'07'.repeat(64)}`]] : [undefined, []],
-  );
-});
+] as const)(
+  'for %s, a transaction with %s is correctly classified as private or not',
+  async (client, _, to, v, isPrivate) => {
+    const transactions = [...buildToyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
+    const { blocks } = await buildToyChain([{}, { transactions: buildToyTransactions(3) }, { transactions }]);
+    const scanner = createPrivateTransactionScanner(client);
+    const bytes = Buffer.concat(blocks);
+    for (let at = 0; at < bytes.length; at += 100) scanner.push(bytes.subarray(at, at + 100));
+    expect([scanner.getFirstBlock(), scanner.getHashes()]).toEqual(
+      isPrivate ? [2, [`0x${'07'.repeat(64)}`]] : [undefined, []],
+    );
+  },
+);
 
 test.each([
   ['quorum', [], {}, 'unset'],

@@ -88,7 +88,7 @@ test('files are joined in order up to a size limit, and a larger one is imported
 describe('the genesis to import with', () => {
   const config = { chainId: 1, istanbulBlock: 0, isQuorum: true };
 
-  test('has the period of legacy IBFT where GoQuorum reads it, and is the same otherwise', () => {
+  test('the import genesis has legacy IBFT’s block period where GoQuorum reads it, and is otherwise unchanged', () => {
     const genesis = { nonce: '0x0', extraData: '0x00', config: { ...config, istanbul: { epoch: 50, policy: 1 } } };
     expect(convertLegacyIstanbulGenesisForImport(genesis, 2)).toEqual({
       changed: true,
@@ -114,7 +114,7 @@ describe('the genesis to import with', () => {
     });
   });
 
-  test('keeps the genesis file’s existing rule transitions, sorted by block number', () => {
+  test('the import genesis keeps the genesis file’s existing rule transitions, sorted by block number', () => {
     const early = { block: 3, contractsizelimit: 64 };
     const late = { block: 20, blockperiodseconds: 2 };
     const { genesis } = convertLegacyIstanbulGenesisForImport({
@@ -129,7 +129,7 @@ describe('the genesis to import with', () => {
     ['Clique', { config: { chainId: 1, clique: { period: 1 } } }],
     ['what has a period already', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
     ['what is no genesis', ['nothing']],
-  ])('%s is left unchanged', (_name, genesis) => {
+  ])('the import leaves a genesis unchanged: %s', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });
 });
@@ -137,7 +137,7 @@ describe('the genesis to import with', () => {
 describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
-  test('gets the genesis that it was really restored with, apart from equivalent settings', () => {
+  test('the recorded legacy IBFT network gets the genesis that it was really restored with, or an equivalent', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,

@@ -68,7 +68,7 @@ describe('the import method for GoQuorum', () => {
     [{ transitions: [{ block: 0, algorithm: 'qbft' }] }, 'only a transition names the consensus'],
     [{ istanbul: { testQBFTBlock: 9 } }, 'no block period'],
     [{ istanbul: {}, transitions: [{ block: 9, '2FPlus1Enabled': true }] }, 'no block period'],
-  ])('%j is imported into a running node', (config, why) => {
+  ])('a chain with the genesis %j is imported into a running node', (config, why) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'running', why: expect.stringContaining(why) });
     expect(chooseImportMethod('besu', { config })).toEqual({ kind: 'offline' });
     expect(isQuorumWithoutConsensusEngine('quorum', { config })).toBe(false);
@@ -78,7 +78,7 @@ describe('the import method for GoQuorum', () => {
     [{ qbft: { ...qbft, validatorcontractaddress: NOBODY }, transitions: [{ block: 9, validators: [] }] }, false],
     [{ clique: { period: 1 } }, false],
     [{ transitions: [{ block: 9, contractsizelimit: 64 }] }, true],
-  ])('%j is imported with that genesis; Raft: %s', (config, raft) => {
+  ])('a chain with %j is imported with its own genesis; Raft: %s', (config, raft) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'offline' });
     expect([
       isQuorumWithoutConsensusEngine('quorum', { config }),

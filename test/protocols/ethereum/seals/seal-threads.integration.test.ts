@@ -103,7 +103,7 @@ test.each([
   },
 );
 
-test('the work of a thread that hangs is done by the caller', async () => {
+test('the work of a hung signature thread is taken over by the caller', async () => {
   const alone = (await createVerifier('clique')).verify();
   const { verify, spareCores } = await createVerifier('clique', writeModule('hang.js', 'setInterval(() => {}, 1000)'));
   for (let run = 0; run < 5; run++) expect(verify()).toEqual(alone);
@@ -113,7 +113,7 @@ test('the work of a thread that hangs is done by the caller', async () => {
 test.each([
   ['exit.js', 'process.exit(0)', 'ended without an answer'],
   ['throw.js', 'throw new Error("out of luck")', 'out of luck'],
-])('a thread that dies is an error from then on: %s', async (name, code, message) => {
+])('once a signature thread dies, every later call fails: %s', async (name, code, message) => {
   const { verify } = await createVerifier('clique', writeModule(name, code));
   const tryVerify = async () => void verify();
   await pollUntilDefined(() => tryVerify().catch((error: unknown) => error), 'an error');

@@ -164,7 +164,7 @@ describe('votes on validators', () => {
     expect(ranges.map(({ validators }) => validators?.length)).toEqual([4, 3, 4, 3]);
   });
 
-  test('votes are reset at each epoch', async () => {
+  test('validator votes are reset at each epoch', async () => {
     const vote = { on: e as Member, add: true };
     const blocks = [a, b, c].map((proposer) => ({ proposer: proposer as Member, vote }));
     const listing = { validators: [...four, e] as Member[] };
@@ -181,7 +181,7 @@ describe('votes on validators', () => {
     expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
   });
 
-  test('count in the block from which the genesis sets the validators', async () => {
+  test('validator votes count in the block from which the genesis sets the validators', async () => {
     const validators = [a, b] as Member[];
     const transitions = { qbft: [{ block: 1, validators: validators.map(({ name }) => name) }] };
     const voting = [a, b].map((proposer) => ({ validators, proposer, vote: { on: e, add: true } }));
@@ -191,7 +191,7 @@ describe('votes on validators', () => {
 });
 
 describe('consensus settings in the genesis', () => {
-  test('sets validators without votes', async () => {
+  test('a genesis transition sets the validators without votes', async () => {
     const validators = [a, e] as Member[];
     const listed = validators.map(({ name }) => name);
     const besu = { qbft: {}, transitions: { qbft: [{ block: 2, validators: listed }] } };
@@ -203,7 +203,7 @@ describe('consensus settings in the genesis', () => {
     }
   });
 
-  test('keeps the older quorum of GoQuorum where it was in force', async () => {
+  test('signature checks use GoQuorum’s older quorum where it was in force', async () => {
     const six = await createMembers(6);
     const prove3 = async (istanbul: object) => {
       const block = { protocol: 'ibft', validators: six, signers: six.slice(0, 3) } as const;
@@ -223,16 +223,24 @@ describe('consensus settings in the genesis', () => {
         { block: 3, '2FPlus1Enabled': false },
       ],
     },
-  ])('requires the newer quorum from its first block on, also of earlier signers: %j', async (config) => {
-    const six = await createMembers(6);
-    const block = { protocol: 'ibft', validators: six, proposer: six[0] as Member, signers: six.slice(0, 3) } as const;
-    const blocks = await buildSealedChain([block, block, block, block]);
-    expect((await verifySealedChain(Buffer.concat(blocks), { config })).problems).toMatchObject([
-      { error: 'SealsWrong', block: 3, text: '3 of 6 validators have committed it, and 4 must' },
-    ]);
-  });
+  ])(
+    'signature checks require the newer quorum from its first block on, also of earlier signers: %j',
+    async (config) => {
+      const six = await createMembers(6);
+      const block = {
+        protocol: 'ibft',
+        validators: six,
+        proposer: six[0] as Member,
+        signers: six.slice(0, 3),
+      } as const;
+      const blocks = await buildSealedChain([block, block, block, block]);
+      expect((await verifySealedChain(Buffer.concat(blocks), { config })).problems).toMatchObject([
+        { error: 'SealsWrong', block: 3, text: '3 of 6 validators have committed it, and 4 must' },
+      ]);
+    },
+  );
 
-  test('names the validators of block 1, whether the last hash is known or not', async () => {
+  test('the genesis names the validators of block 1, whether the last hash is known or not', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
     const later = Buffer.concat((await buildSealedChain([block, block, block])).slice(1));
     const genesisOf = (validators: readonly Member[]) => {
@@ -280,13 +288,13 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     ['around a multiple of the old epoch', [9, 10, 11], true],
     ['around a multiple of the new epoch', [7, 8, 9], true],
     ['around block 14, which begins the second epoch of QBFT', [12, 13, 15], false],
-  ])('counts votes %s: %j %j', async (_, votes, passes) => {
+  ])('Besu’s move to QBFT counts votes %s: %j %j', async (_, votes, passes) => {
     const next = Math.max(...votes) + 1;
     expect(await proveMove(votes, passes ? next : 99)).toEqual([]);
     expect(await proveMove(votes, passes ? 99 : next)).toMatchObject([{ error: 'ValidatorsWrong', block: next }]);
   });
 
-  test('ignores transitions of the engine that does not run, and epochs in transitions', async () => {
+  test('transitions of the inactive consensus engine are ignored, and so are epochs in transitions', async () => {
     const validators = [a?.name];
     const transitions = {
       ibft2: [{ block: 9, validators }],
@@ -305,7 +313,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
 });
 
 describe('memory for signature checks', () => {
-  test('does not grow with the number of blocks, whoever signs them and however short the epochs are', async () => {
+  test('memory for signature checks does not grow with the number of blocks, whatever the signers and epochs', async () => {
     const validators = await createMembers(9);
     const blocks = Array.from({ length: 82 }, (_, n): SealedBlock => {
       const absent = [n % 9, Math.floor(n / 9) % 9];
@@ -319,13 +327,13 @@ describe('memory for signature checks', () => {
     expect(Object.values(ranges[0]?.sealed ?? {})).toEqual(validators.map(() => 64));
   });
 
-  test('finds a wrong block among good ones with as many signatures', async () => {
+  test('the signature check finds a wrong block among good ones with as many signatures', async () => {
     const good = { signers: four.slice(1) };
     const { problems } = await prove('qbft', [good, good, { signers: [a, b, e] as Member[] }, good]);
     expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is not a validator` }]);
   });
 
-  test('reports a Clique signer that signed again too soon', async () => {
+  test('the signature check reports a Clique signer that signed again too soon', async () => {
     const blocks = [a, b, c, d, a, b, a, c, d, b, a].map((proposer) => ({ proposer: proposer as Member }));
     expect((await prove('clique', blocks)).problems).toMatchObject([
       { block: 7, text: `${a?.name} sealed block 5 and may seal again 3 blocks later` },
@@ -347,25 +355,28 @@ describe('validators that are not listed in headers', () => {
     ['Besu', { qbft: {}, transitions: { qbft: [toContract(2), toHeaders(4)] } }],
     ['Besu, by time', { qbft: {}, transitions: { qbft: [toContract(1_700_000_002), toHeaders(1_700_000_004)] } }],
     ['GoQuorum', { qbft: {}, isQuorum: true, transitions: [toContract(1), toHeaders(3)] }],
-  ])('are accepted while the genesis delegates them to a contract: %s', async (_, config) => {
-    const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
-    expect(problems).toEqual([]);
-    expect(ranges).toMatchObject([
-      { to: 1, quorum: 3 },
-      { from: 2, to: 3, validators: null, quorum: null, most: 4, byContract: true },
-      { from: 4, quorum: 3 },
-    ]);
-    const overdue = await prove('qbft', [{}, nobody(), nobody(), nobody(), nobody()], config);
-    expect(overdue.problems).toMatchObject([{ error: 'ValidatorsUnknown' }]);
-  });
+  ])(
+    'validators not listed in headers are accepted while the genesis delegates them to a contract: %s',
+    async (_, config) => {
+      const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
+      expect(problems).toEqual([]);
+      expect(ranges).toMatchObject([
+        { to: 1, quorum: 3 },
+        { from: 2, to: 3, validators: null, quorum: null, most: 4, byContract: true },
+        { from: 4, quorum: 3 },
+      ]);
+      const overdue = await prove('qbft', [{}, nobody(), nobody(), nobody(), nobody()], config);
+      expect(overdue.problems).toMatchObject([{ error: 'ValidatorsUnknown' }]);
+    },
+  );
 
-  test('are unknown if the genesis names no contract', async () => {
+  test('validators not listed in headers are unknown if the genesis names no contract', async () => {
     expect((await prove('qbft', [{}, nobody()])).problems).toMatchObject([
       { error: 'ValidatorsUnknown', block: 2, text: expect.stringContaining('names no contract') },
     ]);
   });
 
-  test('must still have signed each block, and only once', async () => {
+  test('validators from a contract must still have signed each block, and only once', async () => {
     const config = { qbft: { validatorcontractaddress: address } };
     const { problems } = await prove('qbft', [nobody(), nobody([]), nobody([a, a] as Member[])], config);
     expect(problems).toMatchObject([

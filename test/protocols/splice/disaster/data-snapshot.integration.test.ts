@@ -56,23 +56,26 @@ describe('a migration dump in an answer', () => {
     return { dump: Buffer.concat(passed).toString(), facts };
   }
 
-  test('is passed on byte for byte when each byte comes alone', async () => {
+  test('a migration dump is passed on byte for byte when each byte comes alone', async () => {
     const small = JSON.stringify(buildDataSnapshot());
     expect(JSON.parse((await read(Buffer.from(small), 1)).dump)).toEqual(JSON.parse(small).data_snapshot);
   });
 
-  test.each([97, 4096, 1_000_000])('is passed on byte for byte, however the answer is cut: %i', async (size) => {
-    const { dump, facts } = await read(Buffer.from(text), size);
-    expect(text).toContain(dump);
-    expect(JSON.parse(dump)).toEqual(JSON.parse(text).data_snapshot);
-    expect(facts).toMatchObject({
-      participant: buildParticipantId('alice'),
-      migrationId: 4,
-      users: 1,
-      packages: 1,
-      stateOf: AT,
-    });
-  });
+  test.each([97, 4096, 1_000_000])(
+    'a migration dump is passed on byte for byte, however the answer is cut: %i',
+    async (size) => {
+      const { dump, facts } = await read(Buffer.from(text), size);
+      expect(text).toContain(dump);
+      expect(JSON.parse(dump)).toEqual(JSON.parse(text).data_snapshot);
+      expect(facts).toMatchObject({
+        participant: buildParticipantId('alice'),
+        migrationId: 4,
+        users: 1,
+        packages: 1,
+        stateOf: AT,
+      });
+    },
+  );
 
   const { data_snapshot: whole } = buildDataSnapshot();
   const long = 'A'.repeat(100_000);
@@ -106,7 +109,7 @@ describe('splice data-snapshot', () => {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('keeps the state encrypted, and puts it where the deployment wants it', async () => {
+  test('data-snapshot stores the state encrypted, and puts it where the deployment expects it', async () => {
     const answer = buildDataSnapshot({ acsBytes: 300_000 });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
@@ -136,7 +139,7 @@ describe('splice data-snapshot', () => {
     expect(lines).toContain(`(cd /opt/splice && ./start.sh -s S -p acme -m 3 -o '' -m 4 -M)`);
   });
 
-  test('prints the migration id for both Helm charts', async () => {
+  test('data-snapshot prints the migration id for both Helm charts', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator, {
       deployment: { kubernetes: { namespace: 'v', deployments: ['participant', 'validator-app'] } },
@@ -149,7 +152,7 @@ describe('splice data-snapshot', () => {
     expect(lines.match(/migrating: true/g)).toHaveLength(1);
   });
 
-  test('warns if the participant had not reached the requested time', async () => {
+  test('data-snapshot warns if the participant had not reached the requested time', async () => {
     await using validator = await startSpliceValidator();
     const behind = await verb.run(nodeAt(validator), fixture.ports({ at: AT }, receivedUpTo('2026-12-23T19:00:00Z')));
     expect(behind.data['health']).toMatchObject({ status: 'behind' });
@@ -159,7 +162,7 @@ describe('splice data-snapshot', () => {
   test.each([
     ['0.4.15', '0.5.8'],
     ['0.5.18', '0.6.2'],
-  ])('says which versions cannot start from a state of Splice %s: from %s on', async (version, from) => {
+  ])('data-snapshot says which versions cannot start from a state of Splice %s: from %s on', async (version, from) => {
     const answer = buildDataSnapshot({ participant: { ...buildIdentitiesDump('alice'), version } });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
@@ -183,7 +186,7 @@ describe('splice data-snapshot', () => {
     '2026-02-30T00:00:00Z',
     '2027-01-01T00:00:00Z',
     '',
-  ])('makes no request for the state of %j', async (at) => {
+  ])('data-snapshot makes no request for the state of %j', async (at) => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at })))).toMatchObject({
       name: 'TimeRefused',
@@ -191,12 +194,15 @@ describe('splice data-snapshot', () => {
     expect(validator.asked).toEqual([]);
   });
 
-  test.each(['signer', 'encryption'] as const)('makes no request on a machine without %s', async (key) => {
-    await using validator = await startSpliceValidator();
-    const records = fixture.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
-    await expect(verb.run(nodeAt(validator), fixture.ports({ at: AT }, { records }))).rejects.toThrow(`no ${key}`);
-    expect(validator.asked).toEqual([]);
-  });
+  test.each(['signer', 'encryption'] as const)(
+    'data-snapshot makes no request on a machine without %s',
+    async (key) => {
+      await using validator = await startSpliceValidator();
+      const records = fixture.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
+      await expect(verb.run(nodeAt(validator), fixture.ports({ at: AT }, { records }))).rejects.toThrow(`no ${key}`);
+      expect(validator.asked).toEqual([]);
+    },
+  );
 
   /** Without waiting; returns how long it would have waited. */
   async function outcome(validator: SpliceValidator) {
@@ -214,7 +220,7 @@ describe('splice data-snapshot', () => {
     return { result, pauses };
   }
 
-  test('waits when the validator is busy or deletes old state, and asks again', async () => {
+  test('data-snapshot waits when the validator is busy or deletes old state, and asks again', async () => {
     await using validator = await startSpliceValidator({ refuses: ['busy', 'pruning', 'busy'] });
     expect(await outcome(validator)).toEqual({ result: buildParticipantId('alice'), pauses: [5, 10, 20] });
     expect(validator.asked.map((query) => query.get('migration_id'))).toEqual(['7', '7', '7', '7']);
@@ -240,7 +246,7 @@ describe('splice data-snapshot', () => {
     expect(dumpError(result)).not.toContain(typeof body === 'string' ? body : body.error);
   });
 
-  test('gives up on a validator that stays busy', async () => {
+  test('data-snapshot gives up on a validator that stays busy', async () => {
     await using validator = await startSpliceValidator({ refuses: Array.from({ length: 9 }, () => 'busy' as const) });
     const { result, pauses } = await outcome(validator);
     expect(result).toMatchObject({ name: 'ValidatorFailed', kind: 'external' });
@@ -275,7 +281,7 @@ describe('splice data-snapshot', () => {
     expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
-  test('a connection that breaks leaves nothing either', async () => {
+  test('a broken connection leaves nothing in the vault', async () => {
     const text = JSON.stringify(buildDataSnapshot({ acsBytes: 500_000 }));
     await using validator = await startSpliceValidator({
       answer: (response) => {
@@ -288,7 +294,7 @@ describe('splice data-snapshot', () => {
     expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
-  test('a tampered record is not used', async () => {
+  test('a tampered record of a data snapshot is not used', async () => {
     await using validator = await startSpliceValidator();
     await verb.run(nodeAt(validator), fixture.ports({ at: AT }));
     const [name = ''] = [...fixture.vault.objects.keys()].filter((stored) => stored.endsWith('Z.json'));
@@ -349,7 +355,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual(['ledgers/splice/data-snapshots/validator-1/2026-12-23T230000.000Z.dump']);
   });
 
-  test('says so if there is no snapshot to place', async () => {
+  test('data-snapshot says so if there is no snapshot to place', async () => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'NoSnapshot',

@@ -106,42 +106,45 @@ describe('splice derive-identities', () => {
   const snapshotOf = async (transactions: Rows): Promise<string> =>
     Buffer.from((await derive({ '': participant(transactions) })).authorizedStoreSnapshot, 'base64').toString('latin1');
 
-  testRecorded.each(['a', 'b'])('reads the keys of a real participant out of recorded dump %s', async (set) => {
-    const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
-    const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
-      readDumpRows(dump, tables, { environment: process.env });
-    const { code, data, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
-    expect({ code, keys: data['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
-    const file = join(fixture.folder, 'identities-participant1.json');
-    expect(data['file']).toBe(file);
-    expect(await readFileMode(file)).toBe('600');
-    const { id, keys, authorizedStoreSnapshot } = JSON.parse(await readFile(file, 'utf8')) as IdentitiesDump;
-    const topology = Buffer.from(authorizedStoreSnapshot, 'base64');
-    expect(topology.includes(id)).toBe(true);
-    expect(keys.map(({ name }) => name?.replace('participant1-', '')).toSorted()).toEqual([
-      'encryption',
-      'namespace',
-      'sequencer-auth',
-      'signing',
-    ]);
-    for (const key of keys) {
-      const pair = Buffer.from('keyPair' in key ? key.keyPair : '', 'base64');
-      // PKCS 8 begins with its version, which no public key has.
-      const start = Math.max(pair.indexOf('302e020100', 'hex'), pair.indexOf('308193020100', 'hex'));
-      const secret = createPrivateKey({ key: pair.subarray(start), format: 'der', type: 'pkcs8' });
-      const open = createPublicKey(secret).export({ format: 'der', type: 'spki' });
-      expect([pair.includes(open), topology.includes(open)]).toEqual([true, true]);
-      expect(dumpError(data) + text.join() + fixture.messages.join()).not.toContain(pair.toString('base64'));
-    }
-    // What it has written, `recover` takes.
-    const recovered = await recover.run(
-      nodeWith(),
-      ports({ from: 'identities-participant1.json', partyHint: 'acme-1' }),
-    );
-    expect(recovered).toMatchObject({ code: 'READY_TO_ONBOARD', data: { from: id } });
-  });
+  testRecorded.each(['a', 'b'])(
+    'derive-identities reads the keys of a real participant out of recorded dump %s',
+    async (set) => {
+      const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
+      const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
+        readDumpRows(dump, tables, { environment: process.env });
+      const { code, data, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
+      expect({ code, keys: data['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
+      const file = join(fixture.folder, 'identities-participant1.json');
+      expect(data['file']).toBe(file);
+      expect(await readFileMode(file)).toBe('600');
+      const { id, keys, authorizedStoreSnapshot } = JSON.parse(await readFile(file, 'utf8')) as IdentitiesDump;
+      const topology = Buffer.from(authorizedStoreSnapshot, 'base64');
+      expect(topology.includes(id)).toBe(true);
+      expect(keys.map(({ name }) => name?.replace('participant1-', '')).toSorted()).toEqual([
+        'encryption',
+        'namespace',
+        'sequencer-auth',
+        'signing',
+      ]);
+      for (const key of keys) {
+        const pair = Buffer.from('keyPair' in key ? key.keyPair : '', 'base64');
+        // PKCS 8 begins with its version, which no public key has.
+        const start = Math.max(pair.indexOf('302e020100', 'hex'), pair.indexOf('308193020100', 'hex'));
+        const secret = createPrivateKey({ key: pair.subarray(start), format: 'der', type: 'pkcs8' });
+        const open = createPublicKey(secret).export({ format: 'der', type: 'spki' });
+        expect([pair.includes(open), topology.includes(open)]).toEqual([true, true]);
+        expect(dumpError(data) + text.join() + fixture.messages.join()).not.toContain(pair.toString('base64'));
+      }
+      // What it has written, `recover` takes.
+      const recovered = await recover.run(
+        nodeWith(),
+        ports({ from: 'identities-participant1.json', partyHint: 'acme-1' }),
+      );
+      expect(recovered).toMatchObject({ code: 'READY_TO_ONBOARD', data: { from: id } });
+    },
+  );
 
-  test('writes keys and topology in the form of Canton, byte for byte', async () => {
+  test('derive-identities writes keys and topology in the form of Canton, byte for byte', async () => {
     const { id, keys, authorizedStoreSnapshot } = await derive({ '': participant() });
     expect(id).toBe(PARTICIPANT);
     const [, signing, encryption] = keys.map((key) =>
@@ -156,7 +159,7 @@ describe('splice derive-identities', () => {
     expect(Buffer.from(authorizedStoreSnapshot, 'base64').toString('latin1')).toBe(`\n\x66\n\x64${item}\x10\x1e`);
   });
 
-  test('uses only the key transactions that the participant itself signed, in order', async () => {
+  test('derive-identities uses only the key transactions that the participant itself signed, in order', async () => {
     const snapshot = await snapshotOf([
       transaction(10, OWNER_TO_KEY),
       transaction(9, OWNER_TO_KEY, { valid_until: '2000000' }),
@@ -172,11 +175,11 @@ describe('splice derive-identities', () => {
     expect(snapshot).toContain('\x12\x02\x08\x02');
   });
 
-  test('also recognizes the topology store by its name, as in Canton 3.3', async () => {
+  test('derive-identities also recognizes the topology store by its name, as in Canton 3.3', async () => {
     expect(await snapshotOf([transaction(2, OWNER_TO_KEY, { store_id: 'Authorized' })])).toContain('<2');
   });
 
-  test('writes the ids of keys in KMS', async () => {
+  test('derive-identities writes the ids of keys in KMS', async () => {
     const inKms = KEYS.map(
       (name) =>
         [
@@ -198,7 +201,7 @@ describe('splice derive-identities', () => {
     ]);
   });
 
-  test('leaves out keys of others, and that of a CometBFT node', async () => {
+  test('derive-identities leaves out keys of others, and that of a CometBFT node', async () => {
     const rows: Rows = [
       ...participant(),
       ['common_crypto_public_keys', { key_id: 'b', purpose: '0', name: 'of-bob-signing', data: '\\x00' }],
@@ -208,7 +211,7 @@ describe('splice derive-identities', () => {
     expect((await derive({ '': rows })).keys.map(({ name }) => name)).toEqual([...KEYS]);
   });
 
-  test('finds the participant among the databases of a whole server', async () => {
+  test('derive-identities finds the participant among the databases of a whole server', async () => {
     const sequencer = participant([transaction(2, OWNER_TO_KEY, { instance: bytea(`SEQ::alice::${NAMESPACE}`) })]);
     expect(await derive({ sequencer, participant: participant(), other: [] })).toMatchObject({ id: PARTICIPANT });
   });
@@ -230,7 +233,7 @@ describe('splice derive-identities', () => {
       'the config names',
       { participant: PARTICIPANT.replace('ab', 'ac') },
     ],
-  ])('refuses a dump of %s, and writes nothing', async (_, databases, why, more) => {
+  ])('derive-identities refuses a dump of %s, and writes nothing', async (_, databases, why, more) => {
     const error = await captureRejection(derive(databases, nodeWith(more)));
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', kind: 'usage' });
     expect(error.message).toContain(why);
@@ -238,7 +241,7 @@ describe('splice derive-identities', () => {
     await expect(readFile(join(fixture.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('says what to do if the backup has a snapshot of RDS', async () => {
+  test('derive-identities says what to do if the backup has a snapshot of RDS', async () => {
     const set = { node: 'validator-1', seq: 12 } as unknown as Manifest;
     const captured = async () => ({
       set,

@@ -44,7 +44,7 @@ describe('the day on which a validator is lost', () => {
       }),
     );
 
-  test('its identities alone restore it under a new participant id', async () => {
+  test('a lost validator is restored from its identities alone, under a new participant id', async () => {
     const closed = await fixture.run(['splice', 'recover']);
     expect(closed).toMatchObject({ status: 2, json: { error: { name: 'IdentityNeeded' } } });
     const runs = ['a.json', 'b.json'].map((to) =>
@@ -66,14 +66,14 @@ describe('the day on which a validator is lost', () => {
     for (const { keyPair } of keys) expect(`${first?.stdout}${first?.stderr}`).not.toContain(keyPair);
   });
 
-  test('the public key is enough on a machine without the signing key', async () => {
+  test('recovering a validator needs only the public key on a machine without the signing key', async () => {
     const config = ['--config', await fixture.config('night.yaml', fixture.yaml.replace('signing-key', 'lost-key'))];
     const args = ['splice', 'recover', '--identity', 'identity.txt', '--to', 'night.json', ...config];
     expect(await fixture.run(args)).toMatchObject({ status: 2, json: { error: { name: 'KeyFileUnusable' } } });
     expect((await fixture.run([...args, '--public-key', 'public-key.pem'])).status).toBe(0);
   });
 
-  testRecorded('its identities can also be derived from a real participant’s database', async () => {
+  testRecorded('a validator’s identities can be derived from a real participant’s database', async () => {
     const url = new URL(fixture.network.participantUrl);
     await run('psql', [url.href, '-c', 'CREATE DATABASE recorded']);
     url.pathname = '/recorded';

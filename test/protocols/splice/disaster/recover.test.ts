@@ -60,7 +60,7 @@ describe('splice recover', () => {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('writes the identities readable only by their owner, and the exact compose command', async () => {
+  test('splice recover writes the identities readable only by their owner, and the exact compose command', async () => {
     const dump = buildIdentitiesDump('alice');
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p acme-validator-1 -m 3'));
     const { code, data, text } = await recover.run(node, fixture.ports({}, holding(dump, '3', [])));
@@ -78,7 +78,7 @@ describe('splice recover', () => {
       expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
-  test('completes the start command, and says what the operator must fill in', async () => {
+  test('splice recover completes the start command, and says what the operator must fill in', async () => {
     const { text } = await recover.run(
       nodeWith(compose()),
       fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')),
@@ -87,19 +87,19 @@ describe('splice recover', () => {
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
-  test('prints a placeholder for the migration id if it is unknown', async () => {
+  test('splice recover prints a placeholder for the migration id if it is unknown', async () => {
     const { text } = await recover.run(nodeWith(compose()), fixture.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
-  test('adds no migration id to a complete start command, since that would select another database', async () => {
+  test('splice recover adds no migration id to a complete start command, since that would select another database', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
     const { text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
   });
 
-  test('prints the Helm values and the secret for Kubernetes', async () => {
+  test('splice recover prints the Helm values and the secret for Kubernetes', async () => {
     const deployment = { kubernetes: { namespace: 'validator', deployments: ['validator-app', 'participant'] } };
     const { text } = await recover.run(
       nodeWith({ deployment }),
@@ -122,7 +122,7 @@ describe('splice recover', () => {
     const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
       recover.run(nodeWith(node), fixture.ports(options, { ...holding(dump, '3', hints), ...more }));
 
-    test('is read from the app’s dump, or else from its database', async () => {
+    test('the party hint is read from the app’s dump, or else from its database', async () => {
       const { data, text } = await run(kubernetes, ['acme-treasury-7']);
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
       expect(data['partyHintSource']).toBe('read from validator-app of validator-1/12');
@@ -133,7 +133,7 @@ describe('splice recover', () => {
     test.each([
       [[], 'has no party of these identities'],
       [['acme-1', 'acme-2'], 'has several: acme-1, acme-2'],
-    ])('is asked for if the app has %j, before an id is taken', async (hints, why) => {
+    ])('the party hint is asked for if the app has %j, before an id is used up', async (hints, why) => {
       const error = { name: 'PartyHintUnknown', message: expect.stringContaining(why) };
       expect(await captureRejection(run(kubernetes, hints))).toMatchObject(error);
       expect([...fixture.vault.objects.keys()]).toEqual([]);
@@ -153,7 +153,7 @@ describe('splice recover', () => {
     );
   });
 
-  test('warns against restoring a backup of the old participant, but not of the new one', async () => {
+  test('splice recover warns against restoring a backup of the old participant, but not of the new one', async () => {
     const dump = buildIdentitiesDump('alice');
     const check = (id: unknown) => {
       const set = { facts: { 'participant.identity': id } } as unknown as Manifest;
@@ -167,7 +167,7 @@ describe('splice recover', () => {
     expect(await check(data['participant'])).toEqual([]);
   });
 
-  test('never gives out the same id twice, even to twenty concurrent runs', async () => {
+  test('splice recover never gives out the same id twice, even to twenty concurrent runs', async () => {
     const dump = buildIdentitiesDump('alice');
     const run = (n: number) => recover.run(nodeWith(), fixture.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
@@ -193,14 +193,14 @@ describe('splice recover', () => {
         ).toString('base64'),
       },
     ],
-  ])('refuses an id that %s', async (_, newId, dump) => {
+  ])('splice recover refuses an id that %s', async (_, newId, dump) => {
     await recover.run(nodeWith(), fixture.ports({ newId: 'second' }, holding(dump)));
     const again = recover.run(nodeWith(), fixture.ports({ newId, to: 'again.json' }, holding(dump)));
     expect(await captureRejection(again)).toMatchObject({ name: 'ParticipantIdTaken', kind: 'refused' });
     await expect(readFile(join(fixture.folder, 'again.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('uses up no id if its file exists, and passes over the file of an earlier recovery', async () => {
+  test('splice recover uses up no id if its file exists, and passes over the file of an earlier recovery', async () => {
     const dump = buildIdentitiesDump('alice');
     const newFile = async (name: string) => {
       if ((await readdir(fixture.folder)).includes(name)) throw new Error(`${name} exists`);
@@ -216,7 +216,7 @@ describe('splice recover', () => {
     expect(await captureRejection(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
-  test('keeps the party hint when a recovered validator is lost again', async () => {
+  test('splice recover keeps the party hint when a recovered validator is lost again', async () => {
     const dump = buildIdentitiesDump('alice');
     const first = await recover.run(nodeWith(), fixture.ports({ partyHint: 'acme-1' }, holding(dump)));
     const next = { ...dump, id: first.data['participant'] };
@@ -225,7 +225,7 @@ describe('splice recover', () => {
     expect(data['participant']).not.toBe(next.id);
   });
 
-  test('uses identities that were derived earlier, and leaves their file in place', async () => {
+  test('splice recover uses identities that were derived earlier, and leaves their file in place', async () => {
     const { version: _, ...dump } = buildIdentitiesDump('alice');
     await writeFile(join(fixture.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
     const { data, text } = await recover.run(
@@ -238,18 +238,21 @@ describe('splice recover', () => {
     expect(await readdir(fixture.folder)).toEqual(['derived.json', 'signing-key.pem']);
   });
 
-  test.each(['utf8', 'utf16le'] as const)('uses up no id for a file in %s with a byte order mark', async (encoding) => {
-    await writeFile(
-      join(fixture.folder, 'saved.json'),
-      `\ufeff${JSON.stringify(buildIdentitiesDump('alice'))}`,
-      encoding,
-    );
-    const error = await captureRejection(recover.run(nodeWith(), fixture.ports({ from: 'saved.json' })));
-    expect(error).toMatchObject({ name: 'IdentitiesUnusable', remedy: expect.stringContaining('dos2unix') });
-    expect([...fixture.vault.objects.keys()]).toEqual([]);
-  });
+  test.each(['utf8', 'utf16le'] as const)(
+    'splice recover uses up no id for a file in %s with a byte order mark',
+    async (encoding) => {
+      await writeFile(
+        join(fixture.folder, 'saved.json'),
+        `\ufeff${JSON.stringify(buildIdentitiesDump('alice'))}`,
+        encoding,
+      );
+      const error = await captureRejection(recover.run(nodeWith(), fixture.ports({ from: 'saved.json' })));
+      expect(error).toMatchObject({ name: 'IdentitiesUnusable', remedy: expect.stringContaining('dos2unix') });
+      expect([...fixture.vault.objects.keys()]).toEqual([]);
+    },
+  );
 
-  test('says where else identities can come from if no backup has any', async () => {
+  test('splice recover says where else identities can come from if no backup has any', async () => {
     const facts = { 'identities.absent': 'kept-elsewhere', 'identities.why': 'the safe' };
     const newest = { components: [{ component: 'identities', role: 'identities' }], facts } as unknown as Manifest;
     const error = await captureRejection(
@@ -259,12 +262,12 @@ describe('splice recover', () => {
     expect(error.message).toContain('the safe');
   });
 
-  test('says the same if there is no backup at all', async () => {
+  test('splice recover says where else identities can come from if there is no backup at all', async () => {
     const error = await captureRejection(recover.run(nodeWith(), fixture.ports()));
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
   });
 
-  test('says that keys in KMS are not in the file', async () => {
+  test('splice recover says that keys in KMS are not in the file', async () => {
     const { text } = await recover.run(nodeWith(), fixture.ports({}, holding(buildKmsDump('alice'))));
     expect(text.join('\n')).toContain('in KMS, which the new participant must use too: key-of-encryption');
   });
@@ -273,7 +276,7 @@ describe('splice recover', () => {
     ['a name that Canton refuses', { newId: 'a b' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['a hint with a path', { partyHint: '../x' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['identities without a key', {}, { ...buildIdentitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
-  ])('%s: uses up no id and writes nothing', async (_, options, dump, name) => {
+  ])('%s: splice recover uses up no participant id and writes nothing', async (_, options, dump, name) => {
     const error = await captureRejection(recover.run(nodeWith(), fixture.ports(options, holding(dump))));
     expect(error).toMatchObject({ name });
     expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);

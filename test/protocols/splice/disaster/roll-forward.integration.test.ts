@@ -67,7 +67,7 @@ describe('splice roll-forward', () => {
     return await rollForward.run(nodeIn(server), fixture.ports({ watch: '0', ...options }, more));
   };
 
-  test('prints the Canton console command once the participant has caught up', async () => {
+  test('roll-forward prints the Canton console command once the participant has caught up', async () => {
     const { code, status, data, text } = await run({ successor: NEW }, receiving([OLD, T]));
     expect({ code, status }).toEqual({ code: 'READY', status: undefined });
     expect(data).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
@@ -79,7 +79,7 @@ describe('splice roll-forward', () => {
 
   test.each([
     ['events still come', { successor: NEW }, receiving([OLD, T], [OLD, T + 1]), 'CATCHING_UP', 'violation'],
-    ['it has moved', { successor: NEW }, receiving([NEW, T]), 'ROLLED_FORWARD', undefined],
+    ['the participant has already moved', { successor: NEW }, receiving([NEW, T]), 'ROLLED_FORWARD', undefined],
     ['there is no successor', {}, receiving([OLD, T]), 'NOT_ANNOUNCED', undefined],
     ['Scan is older', { successor: 404 }, receiving([OLD, T]), 'UNKNOWN', 'unknown'],
     ['the database is silent', { successor: NEW }, {}, 'UNKNOWN', 'unknown'],
@@ -90,17 +90,17 @@ describe('splice roll-forward', () => {
       'UNKNOWN',
       'unknown',
     ],
-  ])('%s', async (_, given, more, code, status) => {
+  ])('roll-forward returns the right result code when %s', async (_, given, more, code, status) => {
     expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
   });
 
-  test('prints no console command while events still arrive', async () => {
+  test('roll-forward prints no console command while events still arrive', async () => {
     const { data, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
     expect(data['steps']).toEqual([]);
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
 
-  test('looks only at the lost network if the participant follows others too', async () => {
+  test('roll-forward looks only at the lost network if the participant follows others too', async () => {
     let busy = T;
     const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
@@ -117,7 +117,7 @@ describe('splice roll-forward', () => {
     expect({ code, synchronizer: data['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 
-  test('uses the successor that the operator gives when Scan has none', async () => {
+  test('roll-forward uses the successor that the operator gives when Scan has none', async () => {
     expect(await run({ successor: 404 }, receiving([OLD, T]), { successor: NEW })).toMatchObject({ code: 'READY' });
   });
 
@@ -126,7 +126,7 @@ describe('splice roll-forward', () => {
     ['the successor of another network', {}, { successor: NEW.replace('global', 'other') }, 'SuccessorRefused'],
     ['something else than an id', {}, { successor: 'x"y' }, 'SuccessorRefused'],
     ['a watch without end', {}, { watch: 'long' }, 'WatchRefused'],
-  ])('refuses %s', async (_, given, options, name) => {
+  ])('roll-forward refuses %s', async (_, given, options, name) => {
     expect(await captureRejection(run(given, receiving([OLD, T]), options))).toMatchObject({ name, kind: 'usage' });
   });
 });
