@@ -1,5 +1,6 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
 import { type KmsKeyStatus, KmsUnavailable } from '../core/kms.ts';
+import { parseArnRegion } from './arn-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /** "While the key state is Updating, you can use the keys in cryptographic operations" (UpdatePrimaryRegion, KMS). */
@@ -22,7 +23,6 @@ export async function findKeyUnusableReason(client: KMSClient, keyArn: string): 
 }
 
 const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
-const ARN = /^arn:[^:]+:kms:([^:]+):\d+:/;
 
 /**
  * Inspects a key that a node or an earlier config uses. The key may be in another Region, account or cloud.
@@ -33,7 +33,7 @@ export async function inspectKmsKey(
   keyIdOrArn: string,
 ): Promise<KmsKeyStatus> {
   if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };
-  const region = ARN.exec(keyIdOrArn)?.[1];
+  const region = parseArnRegion(keyIdOrArn);
   const fault = await findKeyUnusableReason(getClient(region), keyIdOrArn).catch((error: unknown) => {
     if (error instanceof KmsUnavailable) return error;
     throw error;

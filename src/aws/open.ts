@@ -8,6 +8,7 @@ import type { LockPolicy } from '../core/object-lock.ts';
 import { parseArnPartition } from '../core/partitions.ts';
 import type { Clock, Encryption, Signer } from '../core/ports.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
+import { buildClientOptionsFor } from './arn-client.ts';
 import { createStsClient } from './assumed-role.ts';
 import { createKeyInspector } from './key-states.ts';
 import { createKmsEncryption } from './kms-envelope.ts';
@@ -40,10 +41,10 @@ export const openS3Janitor = (address: BucketAddress): VaultJanitor =>
 
 /** Creates a signer for the KMS key with this ARN or alias. Makes no request until something is signed. */
 export const openKmsSigner = (keyArnOrAlias: string): Signer =>
-  createKmsSigner(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), keyArnOrAlias);
+  createKmsSigner(new KMSClient(buildClientOptionsFor(keyArnOrAlias)), keyArnOrAlias);
 
 export const openKmsEncryption = (keyArnOrAlias: string): Encryption =>
-  createKmsEncryption(new KMSClient({ requestHandler: createProxyAwareRequestHandler({}) }), keyArnOrAlias);
+  createKmsEncryption(new KMSClient(buildClientOptionsFor(keyArnOrAlias)), keyArnOrAlias);
 
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>

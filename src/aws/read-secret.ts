@@ -4,12 +4,12 @@ import {
   SecretsManagerServiceException,
 } from '@aws-sdk/client-secrets-manager';
 import { defineError } from '../core/errors.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
+import { buildClientOptionsFor } from './arn-client.ts';
 
 /** The text of a secret, by ARN or name. Rejects with `SecretUnavailable`, which never contains the text. */
 export async function readSecretValue(
   id: string,
-  client = new SecretsManagerClient({ requestHandler: createProxyAwareRequestHandler({}) }),
+  client = new SecretsManagerClient(buildClientOptionsFor(id)),
 ): Promise<string> {
   try {
     const { SecretString } = await client.send(new GetSecretValueCommand({ SecretId: id }));
