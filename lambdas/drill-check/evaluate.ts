@@ -52,9 +52,9 @@ export function extractRestoredSnapshotReadings(
 }
 
 /** Finds the component's database in the restored snapshot. The ledger's reader rejects unrelated or empty ones. */
-function selectComponentDatabaseReading(
+export function selectComponentDatabaseReading(
   { component, role }: Pick<ComponentReading, 'component' | 'role'>,
-  { positions }: Protocol,
+  { positions }: Pick<Protocol, 'positions'>,
   databases: Readonly<Record<string, Facts>>,
 ): RestoredDatabaseReading {
   const all = Object.entries(databases).map(([database, facts]) => {

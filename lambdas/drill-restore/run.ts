@@ -38,10 +38,10 @@ export async function run(
 }
 
 /** Performs the next action in restoring one snapshot. Returns true once the database is available. */
-async function runNextSnapshotRestoreStep(
+export async function runNextSnapshotRestoreStep(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
-  { copies, clock }: DrillRestorePorts,
+  { copies, clock }: Pick<DrillRestorePorts, 'copies' | 'clock'>,
 ): Promise<boolean> {
   const found = await copies.find(target);
   const step = getNextRdsRestoreStep(target, tags, found);

@@ -12,6 +12,7 @@ import {
   getSecondVaultStackName,
   getSnapshotSharingRoleName,
 } from '../../src/core/deployed-names.ts';
+import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
 import { NetworkStack } from '../network-stack.ts';
@@ -96,7 +97,7 @@ export class SecondVaultStack extends NetworkStack {
     });
     for (const reader of [READ_BACK_READER, ...(config.aws?.reports === undefined ? [] : [REPORT_READER])])
       admitReader(this, { account: from.account, network, namedRegion: regionInNames }, prefix, reader);
-    denyDeletionByOtherAccount(this.bucket, from.account, account);
+    if (from.account !== account) restrictFirstAccount(this.bucket, prefix, from.account);
     this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
     this.#addOwnChecks(config, { network, bucket: this.bucket, key: this.key, prefix });
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
@@ -160,14 +161,14 @@ function allowCrossAccountWriter(bucket: Bucket, key: Key, { name, account, role
   key.addToResourcePolicy(buildAllowStatement('SealsAndOpens', ['kms:Decrypt', 'kms:GenerateDataKey'], ['*']));
 }
 
-/** Nobody from the first account can delete anything here. If both vaults are in one account, its owner still can. */
-function denyDeletionByOtherAccount(bucket: Bucket, firstVaultAccount: string, bucketOwnerAccount: string): void {
-  if (firstVaultAccount === bucketOwnerAccount) return;
+/** Nobody from the first account can delete anything here, or forge the results of this account's restore tests. */
+function restrictFirstAccount(bucket: Bucket, prefix: string, account: string): void {
+  const conditions = { StringEquals: { 'aws:PrincipalAccount': account } };
+  const deny = { effect: Effect.DENY, principals: [new AnyPrincipal()], conditions };
   bucket.addToResourcePolicy(
     new PolicyStatement({
       sid: 'FirstAccountDeletesNothing',
-      effect: Effect.DENY,
-      principals: [new AnyPrincipal()],
+      ...deny,
       actions: [
         's3:DeleteObject',
         's3:DeleteObjectVersion',
@@ -179,7 +180,10 @@ function denyDeletionByOtherAccount(bucket: Bucket, firstVaultAccount: string, b
         's3:PutBucketVersioning',
       ],
       resources: [bucket.bucketArn, bucket.arnForObjects('*')],
-      conditions: { StringEquals: { 'aws:PrincipalAccount': firstVaultAccount } },
     }),
+  );
+  const resources = [bucket.arnForObjects(`${prefix}${COPY_DRILLS_PREFIX}*`)];
+  bucket.addToResourcePolicy(
+    new PolicyStatement({ sid: 'FirstAccountRecordsNoTests', ...deny, actions: ['s3:PutObject'], resources }),
   );
 }

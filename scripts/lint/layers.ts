@@ -74,6 +74,12 @@ const LAYERS: readonly Layer[] = [
     imports: [...listFeatureImports('backup'), 'lambdas/*/{contract,run}.ts'],
     allowsPackage: isOrdinary,
   },
+  // The second account runs the steps of a restore test on the operator's machine.
+  {
+    files: 'src/features/restore/drill/snapshot-copies.ts',
+    imports: [...listFeatureImports('restore'), 'lambdas/drill-*/{evaluate,run}.ts'],
+    allowsPackage: isOrdinary,
+  },
   // The plugin runs next to lightningd on small machines, so it loads little.
   {
     files: 'src/features/lightning/{log,plugin,replica,restore,vault}/**',

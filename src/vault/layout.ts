@@ -1,5 +1,6 @@
 /** The keys of all objects in a vault, version 1. `spec/formats/vault-v1.md` specifies them. */
 
+import { COPY_DRILLS_PREFIX } from '../core/drills/copies.ts';
 import { MAX_SEQ } from '../core/names.ts';
 
 const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
@@ -78,6 +79,10 @@ export const getLeasesPrefix = (node: string, slot?: string): string =>
 export const getLeaseKey = (node: string, slot: string, version: number): string =>
   `${getLeasesPrefix(node, slot)}${padToEightDigits(version)}.json`;
 
+export const getCopyDrillLog = (node: string) => ({
+  prefix: `${COPY_DRILLS_PREFIX}${node}/`,
+  keyOf: (n: number) => `${COPY_DRILLS_PREFIX}${node}/${padToEightDigits(n)}.json`,
+});
 export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
 export const getDrillKey = (node: string, drillNumber: number): string =>
   `${getDrillsPrefix(node)}${padToEightDigits(drillNumber)}.json`;

@@ -24,6 +24,7 @@ const FOLDERS = [
   'leases',
   'holds',
   'drills',
+  'copy-drills',
   'evidence',
   'members',
   'deliveries',
@@ -58,7 +59,7 @@ const VAULT_KEY_PATTERN = new RegExp(
     String.raw`^(sets/[^/]+/tombstones/summaries/|leases/[^/]+/[^/]+/summary-)[^/]+$`,
     String.raw`^lightning/[^/]+/\d{8}\.entry$`,
     String.raw`^ledgers/[^/]+/[^/]+/`,
-    String.raw`^(holds|drills|takeovers|rollbacks|restores|members|deliveries|proofs|settings|schedules)/[^/]+/${NUMBERED}$`,
+    String.raw`^(holds|(copy-)?drills|takeovers|rollbacks|restores|members|deliveries|proofs|settings|schedules)/[^/]+/${NUMBERED}$`,
   ].join('|'),
 );
 

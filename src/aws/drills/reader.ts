@@ -15,13 +15,21 @@ import type { RdsTarget } from '../../core/restore/rds.ts';
 import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
 import { callRds } from '../snapshots/errors.ts';
 
-export interface ReaderDeps {
-  readonly rds: RDSClient;
+interface ReaderLambda {
   readonly lambda: LambdaClient;
   /** Name of the Lambda in the isolated network. */
   readonly reader: string;
-  readonly pause?: (milliseconds: number) => Promise<unknown>;
 }
+
+/** Queries the databases from this process. */
+interface LocalReader {
+  readonly query: (request: CopyQueryRequest) => Promise<{ databases: z.infer<typeof CopyQueryResult> }>;
+}
+
+export type ReaderDeps = (ReaderLambda | LocalReader) & {
+  readonly rds: RDSClient;
+  readonly pause?: (milliseconds: number) => Promise<unknown>;
+};
 
 /** Poll interval. RDS takes about a minute to apply a new password. */
 const PAUSE_MS = 10_000;
@@ -46,10 +54,10 @@ export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
       await (deps.pause ?? sleep)(PAUSE_MS);
       const login = await fetchLoginIfReady(target, deps);
       if (login === undefined) continue;
-      const response = await invokeReaderLambda(
-        { ...login, password, queries: queries.map(cloneQueryWithMutableColumns) },
-        deps,
-      );
+      const request = { ...login, password, queries: queries.map(cloneQueryWithMutableColumns) };
+      const response = await ('query' in deps
+        ? deps.query(request).catch(({ name, message }: Error) => ({ errorType: name, errorMessage: message }))
+        : invokeReaderLambda(request, deps));
       if ('databases' in response) return response.databases;
       reason = `${response.errorType}: ${response.errorMessage}`;
       if (!PASSWORD_PENDING_ERRORS.includes(response.errorType)) break;
@@ -111,7 +119,7 @@ const ReaderResponse = z.union([
 /** Returns the Lambda's result, or the error that its handler threw. */
 async function invokeReaderLambda(
   request: CopyQueryRequest,
-  deps: ReaderDeps,
+  deps: ReaderDeps & ReaderLambda,
 ): Promise<z.infer<typeof ReaderResponse>> {
   const input = { FunctionName: deps.reader, Payload: Buffer.from(JSON.stringify(request)) };
   for (let calls = 1; ; calls += 1) {

@@ -16,6 +16,9 @@ export const DRILL_TAG = {
 /** Name prefix reserved for the database copies that drills restore. */
 export const DRILL_PREFIX = 'ledgerhold-drill-';
 
+/** The folder of a second vault in which its own account records its drills. */
+export const COPY_DRILLS_PREFIX = 'copy-drills/';
+
 /** The isolated network, without outbound routes, into which drills restore their copies. */
 export interface DrillNetwork {
   readonly subnetGroup: string;
@@ -60,6 +63,12 @@ const DIGITS = 12;
 /** A copy may be a Multi-AZ cluster, which has the strictest limit on name length. */
 const COMPONENT_LENGTH = MULTI_AZ_CLUSTER_LENGTH - DRILL_PREFIX.length - '-'.length - DIGITS;
 
+/** The name under which a drill restores a snapshot. */
+export function getDrillCopyName({ network, node, component }: SnapshotReference, digest: Digest): string {
+  const name = digest(new TextEncoder().encode(`${network}/${node}/${component}`)).slice(0, DIGITS);
+  return `${DRILL_PREFIX}${component.slice(0, COMPONENT_LENGTH).replace(/-$/, '')}-${name}`;
+}
+
 /**
  * Builds the restore target of a drill. It has the source's instance class, so that the measured time is realistic,
  * but is in the isolated network, with one instance, default parameters and no deletion protection.
@@ -70,11 +79,9 @@ export function buildIsolatedRestoreTarget(
   digest: Digest,
 ) {
   const { instanceClass, serverless } = snapshot.settings;
-  const { network, node, component } = snapshot;
-  const name = digest(new TextEncoder().encode(`${network}/${node}/${component}`)).slice(0, DIGITS);
   return {
     kind: 'rds',
-    beside: `${DRILL_PREFIX}${component.slice(0, COMPONENT_LENGTH).replace(/-$/, '')}-${name}`,
+    beside: getDrillCopyName(snapshot, digest),
     snapshot: {
       ...snapshot,
       settings: {

@@ -50,7 +50,7 @@ export const CopyUnreadable = defineError(
   'external',
   (copy: string, why: string, options?: ErrorOptions) => [
     `the restored ${copy} could not be read: ${why}`,
-    'Check the log of the drill-read step, then run the restore test again.',
+    'Check the log of the drill-read step, or, with --vault, that this machine reaches the database. Then test again.',
     options,
   ],
 );

@@ -31,6 +31,13 @@ export const DrillRecord = z.strictObject({
 });
 export type DrillRecord = z.infer<typeof DrillRecord>;
 
+/**
+ * A test restore that the second account made of its copies: `copy-drills/<node>/<n>.json`. It is not signed, because that
+ * account has no signing key. The bucket's policy keeps the first account from writing it.
+ */
+export const CopyDrillRecord = DrillRecord.omit({ signer: true });
+export type CopyDrillRecord = z.infer<typeof CopyDrillRecord>;
+
 type Step = DrillRecord['steps'][number];
 
 /** The step that decides how a drill has ended: the first that failed, else the first that is unknown, else the last one. */

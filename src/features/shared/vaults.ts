@@ -90,7 +90,7 @@ export async function openVaultAt(ctx: AddressContext, address: string): Promise
 }
 
 /** An address must work on the day of the loss, whatever state the config is in. */
-function findValidConfig({ findConfig }: AddressContext): LoadedConfig | undefined {
+export function findValidConfig({ findConfig }: AddressContext): LoadedConfig | undefined {
   try {
     return findConfig?.();
   } catch (error) {

@@ -4,18 +4,20 @@ import { STALE_SECONDS } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
-import { type DrillRecord } from '../../core/sets/drill.ts';
+import { type CopyDrillRecord } from '../../core/sets/drill.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import type { StoredEvidence } from '../evidence.ts';
 import type { CheckedNode, UsableBackup } from './ports.ts';
 
-/** A passed drill counts also without an evidence record: a release before these wrote none. */
-export function addPassedDrill(evidence: StoredEvidence, drill: DrillRecord | undefined, now: Date): StoredEvidence {
-  if (drill?.outcome !== 'passed' || evidence.restores.length > 0 || isInFuture(new Date(drill.endedAt), now))
-    return evidence;
-  return { ...evidence, restores: toRestoreResults(drill).map(({ seq }) => ({ seq, at: drill.endedAt })) };
+/** Counts a drill that has no evidence record: one of a second account, or of a release that wrote none. */
+export function addDrill(evidence: StoredEvidence, drill: CopyDrillRecord | undefined, now: Date): StoredEvidence {
+  if (drill === undefined || evidence.restores.length > 0 || isInFuture(new Date(drill.endedAt), now)) return evidence;
+  return {
+    ...evidence,
+    restores: toRestoreResults(drill).map(({ kind: _, ...test }) => ({ ...test, at: drill.endedAt })),
+  };
 }
 
 /** A scheduled test waits for a backup, and takes time itself. */

@@ -11,13 +11,13 @@ import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { readEvidence } from '../evidence.ts';
 import { readRecordedSchedule } from '../schedules.ts';
-import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
+import { findNewestCopyDrill, readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
 import type { Trust } from '../trust.ts';
 import { listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
-import { addConfirmations, addPassedDrill } from './confirmations.ts';
+import { addConfirmations, addDrill } from './confirmations.ts';
 import type { SourceSet } from './fit.ts';
 import { createSourceComparison, listReaderInvariants } from './fit.ts';
 import type {
@@ -67,10 +67,22 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     const trust = await readGivenTrust();
     return trust.size > 0 ? trust : loadPinnedAndEndorsedKeys(vault, await listKeyFingerprints(vault));
   });
-  const readDrill = memoize(async (name: string) => readNewestDrill(vault, name, await readTrust()));
+  const readStoredEvidence = memoize(async (name: string) =>
+    readEvidence({ vault, network: undefined, trust: await readTrust() }, name, now),
+  );
+  // These records are not signed, so they never count for a config's vault, or for one that records its own tests.
+  const readCopyDrill = memoize(async (name: string) => {
+    const isConfigured = nodes.some(({ schedule }) => schedule !== undefined);
+    const mayBeCopy = !isConfigured && (await readStoredEvidence(name)).restores.length === 0;
+    return mayBeCopy ? findNewestCopyDrill(vault, name) : undefined;
+  });
+  const readDrill = memoize(
+    async (name: string) => (await readCopyDrill(name)) ?? readNewestDrill(vault, name, await readTrust()),
+  );
   const readNodeEvidence = memoize(async (name: string) => {
-    const evidence = await readEvidence({ vault, network: undefined, trust: await readTrust() }, name, now);
-    return addPassedDrill(evidence, (await readDrill(name))?.record, now);
+    const { record } = (await readDrill(name)) ?? {};
+    const counts = record?.outcome === 'passed' || (await readCopyDrill(name)) !== undefined;
+    return addDrill(await readStoredEvidence(name), counts ? record : undefined, now);
   });
   const ports: InspectorPorts = { ...given, readTrust, readEvidence: ({ name }) => readNodeEvidence(name) };
   const getSets = memoize((node: CheckedNode) => openCandidates(node, ports));

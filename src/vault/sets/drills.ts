@@ -1,10 +1,10 @@
 import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
-import { DrillRecord } from '../../core/sets/drill.ts';
+import { CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putSigned, readDocument } from '../documents.ts';
+import { putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
-import { getDrillKey, getDrillsPrefix } from '../layout.ts';
+import { getCopyDrillLog, getDrillKey, getDrillsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -27,17 +27,41 @@ export async function recordDrill(
   return getDrillKey(node, n);
 }
 
+/** Stores the second account's test in its vault. The numbers of `drills/` belong to the first vault. Resolves to its key. */
+export async function recordCopyDrill(second: Vault, drill: CopyDrillRecord): Promise<string> {
+  const log = getCopyDrillLog(drill.node);
+  let n = (await findNewestNumber(second, log)) + 1;
+  while (!(await putDocumentIfAbsent(second, log.keyOf(n), drill)).won) n += 1;
+  return log.keyOf(n);
+}
+
+/** The newest such test that has passed or failed. */
+export async function findNewestCopyDrill(vault: Vault, node: string): Promise<StoredDrill | undefined> {
+  const log = getCopyDrillLog(node);
+  const newest = await findNewestNumber(vault, log);
+  for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
+    const key = log.keyOf(n);
+    const record = (await readOrAddFinding([], key, () => readDocument(vault, key, CopyDrillRecord)))?.value;
+    if (record?.outcome !== 'unknown') return { key, record };
+  }
+  return undefined;
+}
+
 const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>
   findNewestNumber(vault, { prefix: getDrillsPrefix(node), keyOf: (n) => getDrillKey(node, n) });
 
-export interface StoredDrill {
+export interface StoredDrill<Drill = CopyDrillRecord> {
   readonly key: string;
   /** Undefined if it is damaged or of a newer format, or if no trusted key has signed it. */
-  readonly record: DrillRecord | undefined;
+  readonly record: Drill | undefined;
 }
 
 /** Undefined if the node has no drill. */
-export async function readNewestDrill(vault: Vault, node: string, trust: Trust): Promise<StoredDrill | undefined> {
+export async function readNewestDrill(
+  vault: Vault,
+  node: string,
+  trust: Trust,
+): Promise<StoredDrill<DrillRecord> | undefined> {
   const n = await findNewestDrillNumber(vault, node);
   const key = getDrillKey(node, n);
   return n === 0 ? undefined : { key, record: await readDrillIfTrusted(vault, key, trust) };

@@ -148,6 +148,15 @@ describe('the stack of the second vault', () => {
     });
   });
 
+  test('denies the first account to record a restore test of the copies', () => {
+    expect(about('FirstAccountRecordsNoTests')).toMatchObject({
+      Effect: 'Deny',
+      Action: 's3:PutObject',
+      Resource: expect.stringMatching(/\/copy-drills\/\*$/),
+      Condition: { StringEquals: { 'aws:PrincipalAccount': '111111111111' } },
+    });
+  });
+
   test('may be in the same account, whose owner then keeps the right to delete', () => {
     const same = createStacks({ ...S3, account: '111111111111' }).second;
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');

@@ -1,13 +1,14 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
+import type { Vault } from '../../../src/core/vault.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
 import { readCopyOrderIfStillNeeded, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';
-import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
-import { type RdsNetwork, startRdsNetwork } from './rds-network.ts';
+import { startRdsNetwork } from './rds-network.ts';
 
 export const SECOND_LOCATION = { account: '222222222222', region: 'eu-west-1' };
 
@@ -20,30 +21,10 @@ export async function startNetworkWithSecondVault() {
   const server = await there.serve();
   const vault = createFolderVault(join(folder, 'vault'));
   const second = createFolderVault(join(folder, 'second'));
-  const key = `arn:aws:kms:${SECOND_LOCATION.region}:${SECOND_LOCATION.account}:alias/ledgerhold-acme_Second`;
-  const copier = createRdsCopier({
-    here: rds.client(),
-    there: there.client(),
-    key,
-    shareWith: SECOND_LOCATION.account,
-  });
-  const copySnapshots = async (): Promise<void> => {
-    for (const lacking of await listUncopiedSnapshots(vault, second, 100)) {
-      const wanted = await readCopyOrderIfStillNeeded(lacking, { vault, second });
-      if (wanted === undefined) throw new Error('a lacking copy is wanted');
-      await takeSnapshot(rds, wanted.reference);
-      await copier.share(wanted.order);
-      there.state.course = () => holdStatus('available', 100);
-      await copier.begin(wanted.order, new Date(clock.now), {});
-      const copy = await copier.copy(wanted.order);
-      if (copy === undefined) throw new Error('RDS has made the copy');
-      await writeSnapshotCopyRecord(wanted, copy, second);
-    }
-  };
   return {
     network,
     there,
-    copySnapshots,
+    copySnapshots: () => copySnapshotsBetweenFakes({ here: rds, there, vault, second }),
     copyFiles: () => copyMissingVaultObjects(vault, second),
     /** The first Region does not answer any more, and the config names the second one. `more`: lines to add. */
     lose: async (more = ''): Promise<void> => {
@@ -60,8 +41,31 @@ export async function startNetworkWithSecondVault() {
   };
 }
 
+/** Does the work of the deployed copy workflow. `here` first gets each snapshot that the vault names. */
+export async function copySnapshotsBetweenFakes({
+  here,
+  there,
+  ...vaults
+}: Record<'here' | 'there', FakeRds> & Record<'vault' | 'second', Vault>): Promise<void> {
+  const { account, region } = there.state;
+  const key = `arn:aws:kms:${region}:${account}:alias/ledgerhold-acme_Second`;
+  const shareWith = account === here.state.account ? undefined : account;
+  const copier = createRdsCopier({ here: here.client(), there: there.client(), key, shareWith });
+  for (const lacking of await listUncopiedSnapshots(vaults.vault, vaults.second, 100)) {
+    const wanted = await readCopyOrderIfStillNeeded(lacking, vaults);
+    if (wanted === undefined) throw new Error('a lacking copy is wanted');
+    if (!here.state.snapshots.has(wanted.reference.id)) await takeSnapshot(here, wanted.reference);
+    await copier.share(wanted.order);
+    there.state.course = () => holdStatus('available', 100);
+    await copier.begin(wanted.order, there.state.now(), {});
+    const copy = await copier.copy(wanted.order);
+    if (copy === undefined) throw new Error('RDS has made the copy');
+    await writeSnapshotCopyRecord(wanted, copy, vaults.second);
+  }
+}
+
 async function takeSnapshot(
-  rds: RdsNetwork['rds'],
+  rds: FakeRds,
   { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof readCopyOrderIfStillNeeded>>>['reference'],
 ): Promise<void> {
   rds.state.course = () => holdStatus('available', 100);

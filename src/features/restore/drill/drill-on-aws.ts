@@ -71,7 +71,7 @@ async function assertNoRdsSnapshots(
     `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
     hasAwsRestoreDrill
       ? `\`ledgerhold restore test --node ${owner}\` restores the newest backup there.`
-      : 'Write `aws.drills` into the config and deploy it: docs/drills.md.',
+      : 'Write `aws.drills` into the config and deploy it: docs/drills.md. To test the second vault, use its account and the config.',
   );
 }
 

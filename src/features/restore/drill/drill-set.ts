@@ -12,6 +12,7 @@ import {
 } from '../../../core/sets/pgbackrest.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
+import { isSnapshotReferenceKey } from '../../../core/snapshots/janitor.ts';
 import { type RestoredServer, startServerFromPgBackRest } from '../../../io/postgres/servers/from-pgbackrest.ts';
 import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers/isolated.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
@@ -34,7 +35,14 @@ import {
 import { requireValidSetAndGetProtocol } from '../apply/valid-set.ts';
 import { openArtifactForRestore } from '../open-artifact.ts';
 import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
-import { createTimedStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
+import {
+  createTimedStepRunner,
+  type DrillStep,
+  getOverallOutcome,
+  type RunStep,
+  type StepOptions,
+  type StepResult,
+} from './steps.ts';
 
 export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions {
   /** Absent if nothing is encrypted. */
@@ -42,6 +50,11 @@ export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions
   readonly startServer: (spec: ServerSpec) => Promise<IsolatedServer>;
   /** The folder for servers that pgBackRest restores. */
   readonly dir?: string | undefined;
+  /** Restores the RDS snapshot of a component, and reads its position. */
+  readonly readSnapshot?: (
+    part: Pick<RestoredReading, 'component' | 'role'>,
+    protocol: RestoreProtocol,
+  ) => Promise<StepResult<Reading>>;
   readonly clock: Clock;
   /** Starts the node's software on the restored databases at the end. */
   readonly start?: StartOptions;
@@ -113,6 +126,7 @@ async function restoreAndCheckInTemporaryServers(
   try {
     for (const { artifact, spec } of parts) {
       if (artifact.content in VOLUME_CONTENTS || artifact.content === PGBACKREST_BACKUP) continue;
+      if (options.readSnapshot !== undefined && isSnapshotReferenceKey(artifact)) continue;
       if (restoreProtocol.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
       const server = await runStep('start a server of its own', async () => {
         const value = await options.startServer(spec);
@@ -220,6 +234,9 @@ async function restorePartAndReadPosition(
   runStep: RunStep,
   options: DrillOptions,
 ): Promise<Reading | undefined> {
+  const { readSnapshot } = options;
+  if (readSnapshot !== undefined && isSnapshotReferenceKey(artifact))
+    return runStep(`restore ${component}`, () => readSnapshot({ component, role }, restoreProtocol));
   const { size } = artifact.plain;
   const openDecodedArtifact = () => openArtifactForRestore(options, artifact);
   const reader = restoreProtocol.contents?.[artifact.content];

@@ -1,11 +1,13 @@
 import { stat } from 'node:fs/promises';
 import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
+import type { RdsLocation } from '../../../core/restore/other-region.ts';
+import { isSnapshotReferenceKey } from '../../../core/snapshots/janitor.ts';
 import type { Client } from '../../../protocols/ethereum/clients.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { resolveChainManifestSelector } from '../../../vault/chain/chain-set.ts';
 import { readChainState } from '../../../vault/chain/state.ts';
 import { requireSetBySelector } from '../../../vault/manifests.ts';
-import { recordDrill } from '../../../vault/sets/drills.ts';
+import { recordCopyDrill, recordDrill } from '../../../vault/sets/drills.ts';
 import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
@@ -17,6 +19,7 @@ import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '.
 import { drillChain } from './drill-chain.ts';
 import { drillOnAwsIfConfigured } from './drill-on-aws.ts';
 import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
+import { findOwnSecondAccount } from './second-account.ts';
 import { startDrillServer } from './servers.ts';
 import { resolveStartOptions, type StartRequest } from './start-options.ts';
 
@@ -36,7 +39,7 @@ export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' 
 
 export interface DrillReport {
   readonly result: DrillResult;
-  /** The vault key of the signed record. Null if there is none. */
+  /** The vault key of the record. Null if there is none. */
   readonly record: string | null;
   /** Why there is no record. `kind` is present if writing it failed. */
   readonly unrecorded?: { readonly reason: string; readonly kind?: ErrorKind };
@@ -52,7 +55,8 @@ async function runAndRecordDrill(ctx: VaultContext, request: DrillRequest): Prom
   const { set, start, healthy, stay, jobs, identity, client, binary, genesis } = request;
   assertSetBelongsToNode(request.node, set);
   const localOptions = { start, healthy, stay, jobs, dir: request.dir, identity, client, binary, genesis };
-  const deployed = await drillOnAwsIfConfigured(ctx, request, localOptions);
+  const second = await findOwnSecondAccount(ctx);
+  const deployed = second ? undefined : await drillOnAwsIfConfigured(ctx, request, localOptions);
   if (deployed !== undefined) return deployed;
   const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
   const vault = await ctx.openVault();
@@ -70,9 +74,9 @@ async function runAndRecordDrill(ctx: VaultContext, request: DrillRequest): Prom
   const chainSet = set === undefined ? undefined : await resolveChainManifestSelector(vault, set, node);
   const chain = set === undefined ? await findNamedOrOnlyChain(vault, node) : chainSet?.node;
   const result = await (chain === undefined
-    ? runSetDrill(ctx, resolved, options)
+    ? runSetDrill(ctx, resolved, options, second)
     : runChainDrill(ctx, { ...resolved, node: chain, seq: chainSet?.seq }, options));
-  return { result, ...(await tryWriteSignedDrillRecord(ctx, result)) };
+  return { result, ...(await tryWriteDrillRecord(ctx, result, second !== undefined)) };
 }
 
 /** Makes the folder for restored data absolute. Rejects with `UsageError` if it is not a folder. */
@@ -88,19 +92,26 @@ type CommonOptions = Pick<
   'vault' | 'publicKeys' | 'signal' | 'clock' | 'environment' | 'elapsed' | 'onStep'
 >;
 
-async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: CommonOptions): Promise<DrillResult> {
+async function runSetDrill(
+  ctx: VaultContext,
+  request: DrillRequest,
+  options: CommonOptions,
+  second: RdsLocation | undefined,
+): Promise<DrillResult> {
   const { vault } = options;
   const decrypt = request.decrypt ?? (await openDecryption(ctx, request.identity));
   const start = resolveStartOptions(ctx, request);
-  const { node, seq } = (await requireSetBySelector(vault, request.set ?? 'latest', request.node)).manifest.value;
+  const { set: selector = 'latest' } = request;
+  const { manifest } = await requireSetBySelector(vault, selector, request.node);
+  const { node, seq, components } = manifest.value;
   const { client, binary, genesis } = request;
   warnOfIgnoredOptions(ctx, { client, binary, genesis }, `${node} is not a chain`);
   if (start !== undefined) {
     const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
   }
-  const drillChosenSet = () =>
-    drillSet(node, seq, {
+  const drillChosenSet = (chosen: number = seq, readSnapshot?: DrillOptions['readSnapshot']) =>
+    drillSet(node, chosen, {
       ...options,
       lookupProtocol: getProtocol,
       startServer: (spec) => startDrillServer(ctx, node, spec, request.dir),
@@ -109,10 +120,16 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
       ...(request.onProgress && { onProgress: request.onProgress }),
       ...(start && { start }),
       ...(decrypt && { decrypt }),
+      ...(readSnapshot && { readSnapshot }),
     });
-  // Protect the set from retention only in the config's vault: a vault given by its URL is never written to.
+  if (second !== undefined && components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))) {
+    refuseOptions({ start: request.start }, `has no effect: ${node} has databases in RDS`);
+    const { withSnapshotCopies } = await import('./snapshot-copies.ts');
+    return withSnapshotCopies(ctx, { set: manifest, isNamed: selector !== 'latest', place: second }, drillChosenSet);
+  }
+  // Only the config's vault gets a hold. In a copy, it would take the number of one that is still to be copied.
   return ctx.access.vault === undefined
-    ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', drillChosenSet)
+    ? withSetProtectedFromRetention(ctx, vault, { node, seq }, 'drill', () => drillChosenSet())
     : drillChosenSet();
 }
 
@@ -137,21 +154,24 @@ async function runChainDrill(
   });
 }
 
-/** Signs and stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */
-async function tryWriteSignedDrillRecord(
+/** Stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */
+async function tryWriteDrillRecord(
   ctx: VaultContext,
   result: DrillResult,
+  isSecondAccount: boolean,
 ): Promise<Pick<DrillReport, 'record' | 'unrecorded'>> {
   if (ctx.access.record === false) return { record: null, unrecorded: { reason: '--no-record was given' } };
   const config = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
-  if (config === undefined) return { record: null, unrecorded: { reason: 'only the config’s key can sign it' } };
   try {
+    if (isSecondAccount) return { record: await recordCopyDrill(await ctx.openVault(), result) };
+    if (config === undefined) return { record: null, unrecorded: { reason: 'only the config’s key can sign it' } };
     return {
       record: await recordDrill(await ctx.openVault(), await openSigner(config), result, await ctx.readTrustedKeys()),
     };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     const reason = `${error.name}: ${error.message}. ${error.remedy}`;
-    return { record: null, unrecorded: { reason, kind: error.kind } };
+    // Whoever may only read the second vault can still test it.
+    return { record: null, unrecorded: { reason, ...(!isSecondAccount && { kind: error.kind }) } };
   }
 }

@@ -1,0 +1,137 @@
+import { appendFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import { openS3Vault } from '../../../src/aws/open.ts';
+import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { createDeletionHandlers } from '../../support/drills/deletions.ts';
+import { serve } from '../../support/loopback.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+import { copySnapshotsBetweenFakes, SECOND_LOCATION } from '../../support/restore/lost-region.ts';
+import { type RdsNetwork, startRdsNetwork } from '../../support/restore/rds-network.ts';
+import { SCHEMA } from '../../support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
+
+const HOUR = 3_600_000;
+const SECOND = ['--vault', 's3://acme-second/acme?region=eu-west-1', '--public-key', 'public-key.pem'];
+const NAMES = `restore:
+  otherRegion:
+    subnetGroups: { private: private-west }
+    securityGroups: { sg-1: sg-west }
+    parameterGroups: { pg15-tuned: tuned-west }
+    optionGroups: { none: none-west }
+`;
+
+/** One PostgreSQL server stands for every database that the fake RDS restores. */
+describeWithPostgres('the second account tests its copies of RDS snapshots', () => {
+  const resources = new AsyncDisposableStack();
+  let network: RdsNetwork;
+  let there: FakeRds;
+  let caller = SECOND_LOCATION.account;
+  let runSql: (database: string, sql: string) => Promise<void>;
+
+  beforeAll(async () => {
+    const postgres = resources.adopt(await startThrowawayPostgres(), (each) => each.stop());
+    runSql = async (database, sql) => {
+      const client = await connectPostgres(postgres.url(database));
+      await client.query(sql).finally(() => client.end());
+    };
+    await runSql('postgres', 'CREATE ROLE master LOGIN SUPERUSER');
+    for (const role of ['app', 'participant'] as const) {
+      await runSql('postgres', `CREATE DATABASE ${role}`);
+      await runSql(role, SCHEMA[role]);
+    }
+    network = resources.use(await startRdsNetwork());
+    there = createFakeRds({
+      now: () => new Date(network.clock.now),
+      ...SECOND_LOCATION,
+      calls: createDeletionHandlers(new Map()),
+    });
+    there.state.elsewhere.push(network.rds.state);
+    there.onCall(({ action, params }) => {
+      if (action === 'ModifyDBInstance')
+        void runSql('postgres', `ALTER ROLE master PASSWORD '${params['MasterUserPassword']}'`);
+      // An hour passes for each database with every call.
+      for (const each of there.state.instances.values()) {
+        Object.assign(each, { madeAt: each.madeAt - HOUR });
+        Object.assign(each.shape, {
+          MasterUsername: 'master',
+          Endpoint: { Address: '127.0.0.1', Port: postgres.port },
+        });
+      }
+      return undefined;
+    });
+    const s3 = resources.adopt(await startFaultyS3(), (each) => each.stop());
+    s3.memory.owners.set('acme-second', SECOND_LOCATION.account);
+    const sts = await serve((_, response) => {
+      const result = `<GetCallerIdentityResult><Account>${caller}</Account></GetCallerIdentityResult>`;
+      response.end(`<GetCallerIdentityResponse>${result}</GetCallerIdentityResponse>`);
+    });
+    Object.assign(process.env, {
+      AWS_ENDPOINT_URL: resources.use(sts).origin,
+      AWS_ENDPOINT_URL_S3: s3.endpoint,
+      AWS_ENDPOINT_URL_RDS: resources.use(await there.serve()).origin,
+    });
+    const vault = createFolderVault(join(network.folder, 'vault'));
+    const bucket = { bucket: 'acme-second', prefix: 'acme', ...SECOND_LOCATION };
+    const second = openS3Vault(bucket);
+    await network.backup('bank', network.clock.now - 5 * HOUR);
+    await copyMissingVaultObjects(vault, second);
+    await copySnapshotsBetweenFakes({ here: network.rds, there, vault, second });
+    // Its files are copied, but not its snapshots.
+    await network.backup('bank', network.clock.now - HOUR);
+    await copyMissingVaultObjects(vault, second);
+    await addToConfig(`aws: { account: '111111111111', region: eu-central-1 }\n`);
+    await addToConfig(`secondVault: ${JSON.stringify({ s3: bucket })}\n`);
+    const realTimeout = setTimeout;
+    const shortenPolls = (work: () => void, ms = 0) => realTimeout(work, [10_000, 15_000].includes(ms) ? ms / 50 : ms);
+    jest.spyOn(globalThis, 'setTimeout').mockImplementation(shortenPolls as typeof setTimeout);
+  });
+  afterAll(() => resources.disposeAsync());
+
+  const addToConfig = (text: string) => appendFile(join(network.folder, 'ledgerhold.yaml'), text);
+  const drill = (...more: string[]) => network.cli(['restore', 'test', '--node', 'bank', ...SECOND, ...more]);
+  const listRestores = () => there.log.filter(({ action }) => action.startsWith('Restore')).map(({ params }) => params);
+
+  test('restores nothing for another account, without groups, or for a backup that lacks copies', async () => {
+    expect(await drill()).toMatchObject({
+      exit: 2,
+      stderr: expect.stringContaining('subnetGroups: { private: NAME }'),
+    });
+    await addToConfig(NAMES);
+    const uncopied = expect.stringContaining('bank/2 has no snapshot copy');
+    expect(await drill('--set', '2')).toMatchObject({ exit: 2, stderr: uncopied });
+    caller = '111111111111';
+    expect(await drill()).toMatchObject({ exit: 2, stderr: expect.stringContaining('use its account') });
+    caller = SECOND_LOCATION.account;
+    expect(listRestores()).toEqual([]);
+  });
+
+  test('restores the newest copied backup, checks it, deletes the databases, and records the result', async () => {
+    const { exit, stdout, stderr } = await drill();
+    expect(stdout + stderr).toContain('bank/1 passed its restore test');
+    expect(exit).toBe(0);
+    expect(stderr).toContain('so an earlier backup is tested');
+    expect(stdout).toContain('Recorded as copy-drills/bank/00000001.json');
+    const restore = {
+      DBSnapshotIdentifier: expect.stringContaining('second-acme-'),
+      DBSubnetGroupName: 'private-west',
+      DeletionProtection: 'false',
+    };
+    expect(listRestores()).toMatchObject([restore, restore]);
+    expect(there.state.instances.size).toBe(0);
+    expect((await network.cli(['status', ...SECOND])).stdout).toMatch(/restore tested .* ago \(bank\/1\)/);
+    expect((await network.cli(['verify', '--all', '--verbose', ...SECOND])).stdout).not.toContain('copy-drills');
+  });
+
+  test('fails if a copy lacks its database, and status says so', async () => {
+    await runSql('participant', 'DROP SCHEMA public CASCADE');
+    expect(await drill()).toMatchObject({ exit: 1, stdout: expect.stringContaining('FAILED') });
+    expect(there.state.instances.size).toBe(0);
+    const { stdout } = await network.cli(['status', ...SECOND]);
+    expect(stdout).toMatch(/the restore test of bank\/1 did not pass[^]*restore test failed/);
+  });
+});
