@@ -81,6 +81,11 @@ describeWithGeth('1.17.8', 'init with an address', (binary) => {
     await mkdir(join(data.path, 'bin'));
     await symlink(binary, join(data.path, 'bin/geth'));
     const env = { PATH: `${join(data.path, 'bin')}:${process.env['PATH']}` };
+    await writeFile(join(data.path, 'comma.json'), '{\n  "config": {},\n}');
+    expect(await run(folder.path, ['init', node.url, '--genesis', join(data.path, 'comma.json')], env)).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('is not valid JSON: line 3'),
+    });
     expect(await expectProtected(folder.path, [node.url], env)).toContain('client: geth');
   });
 });

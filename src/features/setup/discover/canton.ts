@@ -49,7 +49,7 @@ export async function discoverCanton(
       }),
       components: Object.fromEntries(components),
     });
-    const parts = group.map((each) => `${each.role} database ${each.name}`);
+    const parts = group.map((each) => `database ${each.name}`);
     found.push({ node: name, title: `${isSplice ? 'Splice' : 'Canton'} ${kind}`, parts });
   }
   const [, hint = 'canton', namespace = ''] = databases.find(({ identity }) => identity)?.identity?.split('::') ?? [];

@@ -1,13 +1,14 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
-import { tryParseJson } from '../../../core/json.ts';
+import { describeJsonError, tryParseJson } from '../../../core/json.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import { CLIENTS, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
 import { toRpcEndpoint } from '../../../protocols/ethereum/nodes/address.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
+import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
 import { findGenesisDifferences } from '../../../protocols/ethereum/restore/genesis-check.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { systemRetryTiming } from '../../../protocols/retry.ts';
@@ -51,7 +52,7 @@ export async function discoverChain(
     network: `chain-${genesisHash.slice(2, 10)}`,
     nodes: [{ ...config, validators, ...(genesis !== undefined && { restore: { genesis: GENESIS } }) }],
     files,
-    found: [{ node: 'chain', title: `${client} chain`, parts: [first, ...others].map((url) => new URL(url).host) }],
+    found: [{ node: 'chain', title: `${CLIENT_COMMANDS[client].title} chain`, parts: [first, ...others].map((url) => new URL(url).host) }],
     postgresVersions: [],
   };
 }
@@ -91,8 +92,11 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
     throw createError('cannot be read');
   });
   const genesis = tryParseJson(text);
-  if (typeof genesis !== 'object' || genesis === null || !('config' in genesis) || describeGenesisFormError(genesis))
-    throw createError('is not a genesis file');
+  if (genesis === undefined) throw createError(`is not valid JSON: ${describeJsonError(text)}`);
+  if (typeof genesis !== 'object' || genesis === null || !('config' in genesis))
+    throw createError('is not a genesis file: it has no `config`');
+  const formError = describeGenesisFormError(genesis);
+  if (formError !== undefined) throw createError(`is not valid: ${formError}`);
   for await (const block of node.streamBlocks(0, 0, ctx.signal)) {
     const differing = findGenesisDifferences(genesis, block, await createKeccak256());
     if (differing.length > 0)
