@@ -105,8 +105,8 @@ async function verifyArtifactDecryptingIfAllowed(
   const unread = getFindingTexts('unknown');
   if (violations.length > 0) return { outcome: 'failed', text: violations.join('; ') };
   const why = [skipReason, ...unread].filter((text) => text !== undefined).join('; ');
-  if (why !== '') return { outcome: 'unopened', text: `${why}. Its stored bytes are those that were sealed` };
-  return { outcome: 'passed', text: `${formatBytes(componentArtifact.artifact.plain.size)}, as captured` };
+  if (why !== '') return { outcome: 'unopened', text: `${why}. The stored file is unchanged since the backup` };
+  return { outcome: 'passed', text: `${formatBytes(componentArtifact.artifact.plain.size)}, as in the backup` };
 }
 
 /** Explains why the drill cannot decrypt these files. Undefined if it can. */
@@ -117,5 +117,5 @@ function explainWhyUndecryptable(
   const encodings = files.flatMap(({ artifact }) => artifact.encodings);
   if (!encodings.some((each) => each === 'age' || each === 'kms-envelope-v1') || decrypt !== undefined)
     return undefined;
-  return 'drills may not decrypt it without `open: true` in `aws.drills`';
+  return 'restore tests may not decrypt it without `open: true` in `aws.drills`';
 }

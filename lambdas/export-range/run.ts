@@ -183,7 +183,7 @@ async function writeChainRecord(
   if (won) return;
   const existing = await readDocument(vault, key, ChainRecord);
   if (existing?.value.file.sha256 === file.sha256) return;
-  const remedy = 'Find out who else writes to this vault. A run at another slot exports the blocks again.';
+  const remedy = 'Find out who else writes to this vault. The next run exports the blocks again.';
   throw new HistoryDamaged(`${key} does not match the file ${getChainFileKey(node, file.name)}`, remedy);
 }
 

@@ -42,7 +42,7 @@ async function readEndReceipts(vault: Vault, components: Manifest['components'])
 function requireMatchingDigest<T>(document: Document<T> | undefined, key: string, expectedSha256: Sha256): T {
   if (document?.sha256 === expectedSha256) return document.value;
   throw new ChainDamaged(
-    `${key} is ${document === undefined ? 'missing' : 'not as it was sealed'}, so no identities were promoted`,
+    `${key} is ${document === undefined ? 'missing' : 'changed since the backup'}, so no identities were promoted`,
     'Run `ledgerhold verify --all`: somebody else writes to this vault.',
   );
 }

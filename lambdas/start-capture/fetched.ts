@@ -23,8 +23,8 @@ export async function captureComponentOverHttp(
   const { component, node } = order;
   const capture = getAwsCaptures(source.protocol)[component];
   if (capture === undefined) {
-    const remedy = 'Name a component that this ledger can capture on AWS, and deploy the stack again.';
-    throw new NotInLambda(`no Lambda can capture ${component} of ${node}, a ${source.protocol} node`, remedy);
+    const remedy = 'Name a component that this ledger can back up on AWS, and deploy the stack again.';
+    throw new NotInLambda(`no Lambda can back up ${component} of ${node}, a ${source.protocol} node`, remedy);
   }
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(createTimeoutError(order)), TIMEOUT_MINUTES * 60_000);

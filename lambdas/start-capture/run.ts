@@ -103,8 +103,8 @@ async function requireFinishedPredecessors(
     const end = await readDocument(vault, getReceiptKey(ticket, component, 'end'), EndReceipt);
     if (end === undefined) {
       throw new PredecessorNotEnded(
-        `${ticket.component} cannot start: ${component} has not ended in attempt ${ticket.fence} at slot ${ticket.slot}`,
-        'Run the whole backup again. Never start captures by hand in another order.',
+        `${ticket.component} cannot start: ${component} has not ended in attempt ${ticket.fence} of the backup for ${ticket.slot}`,
+        'Run the whole backup again. Never start its steps by hand in another order.',
       );
     }
     await captures.attest(end.value);

@@ -9,7 +9,7 @@ export const EXIT_CODES = [
   { code: 2, means: 'wrong usage, config or password; nothing was changed' },
   { code: 3, means: 'unknown: a check could not be completed; never treat this as success' },
   { code: 4, means: 'an external failure (network, AWS, node, database, disk): a retry may succeed' },
-  { code: 5, means: 'refused for safety: a hazard, a missing fence, a newer state exists' },
+  { code: 5, means: 'refused for safety: the old node may still run, or newer data would be lost' },
   { code: 70, means: 'a bug in Ledgerhold: please report it' },
   { code: 130, means: 'interrupted by Ctrl-C, and stopped cleanly' },
   { code: 143, means: 'terminated by SIGTERM, and stopped cleanly' },

@@ -76,13 +76,13 @@ function verifyReceiptPair(
   ] as const) {
     const foreign = (['network', 'node', 'slot', 'fence'] as const).filter((field) => value[field] !== run[field]);
     if (value.component !== component || foreign.length > 0) {
-      const what = `the ${half} receipt of ${component} belongs to ${value.component} of ${value.node}, slot ${value.slot}`;
+      const what = `the ${half} receipt of ${component} belongs to ${value.component} of ${value.node}, backup for ${value.slot}`;
       found.push(createViolation('RECEIPT_FOREIGN', component, `${what}, attempt ${value.fence}`));
     }
   }
   if (end.value.start !== start.sha256) {
     found.push(
-      createViolation('RECEIPT_UNLINKED', component, `the end receipt of ${component} cites another start receipt`),
+      createViolation('RECEIPT_UNLINKED', component, `the end receipt of ${component} refers to another start receipt`),
     );
   }
   return found;
@@ -100,7 +100,7 @@ function verifyPredecessorReference(
     return [createViolation('ORDER_VIOLATED', component, text)];
   }
   if (predecessorReceipts?.end === undefined || cited.end === predecessorReceipts.end.sha256) return [];
-  const text = `${component} cites another receipt of ${predecessor} than the one in this backup`;
+  const text = `${component} refers to a receipt of ${predecessor} that is not the one in this backup`;
   return [createViolation('ORDER_VIOLATED', component, text)];
 }
 

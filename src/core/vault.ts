@@ -103,7 +103,7 @@ export const NoSuchKey = defineError('NoSuchKey', 'violation', (key: string, opt
 
 export const KeyTaken = defineError('KeyTaken', 'refused', (key: string, options?: ErrorOptions) => [
   `the vault already has an object ${key}, which is never overwritten`,
-  'Run with another slot.',
+  'Run the backup again, without --slot or with another one.',
   options,
 ]);
 

@@ -21,12 +21,12 @@ export const ArtifactDamaged = defineError(
     key: string,
     why: string,
     { remedy = USE_ANOTHER_SET_REMEDY, ...options }: ErrorOptions & { remedy?: string } = {},
-  ) => [`artifact ${key} is damaged: ${why}`, remedy, options],
+  ) => [`file ${key} is damaged: ${why}`, remedy, options],
 );
 
 /** An encrypted artifact cannot be opened without an identity. */
 export const IdentityNeeded = defineError('IdentityNeeded', 'usage', (key: string, encoding: Encoding) => [
-  `artifact ${key} is encrypted (${encoding})`,
+  `the backup is encrypted (${encoding}): ${key}`,
   encoding === 'kms-envelope-v1'
     ? 'Use --identity kms, with the credentials of somebody who may decrypt with the key.'
     : 'Give the decryption key with --identity FILE.',

@@ -32,7 +32,7 @@ export async function readLease(vault: Vault, key: string): Promise<Document<Lea
   const { node, slot, n } = lease.value;
   const remedy = 'Compare the object with another copy of the vault.';
   if (getLeaseKey(node, slot, n) !== key) {
-    throw new NotADocument(`${key} holds version ${n} for slot ${slot} of ${node}: moved or replayed`, remedy);
+    throw new NotADocument(`${key} holds version ${n} of the run for ${slot} of ${node}: moved or replayed`, remedy);
   }
   if (computeLeaseChecksum(lease.value) !== lease.value.check)
     throw new NotADocument(`${key} does not match its checksum`, remedy);
@@ -184,13 +184,13 @@ function putNextLeaseVersion(
 
 const createStaleFenceError = (attempt: Attempt, latest: Lease | undefined) =>
   new StaleFence(
-    `attempt ${attempt.fence} at slot ${attempt.slot} of ${attempt.node} no longer holds it` +
+    `attempt ${attempt.fence} at the backup of ${attempt.node} for ${attempt.slot} was taken over or has ended` +
       (latest === undefined ? '' : ` (attempt ${latest.fence} is ${latest.state}, by ${latest.holder})`),
     'Do nothing for this attempt. `ledgerhold status` shows which attempt has taken over.',
   );
 
 const createLostManifestError = (node: string, slot: string) =>
   new StaleFence(
-    `the lease says that the backup of ${node} for ${slot} finished, but its manifest is not in the vault`,
+    `the backup of ${node} for ${slot} is recorded as finished, but its manifest is not in the vault`,
     'Run `ledgerhold verify --all`: a manifest has been removed.',
   );

@@ -85,7 +85,7 @@ export function noteStrayChainObjects(node: string, keys: Iterable<string>, cite
       'OBJECT_UNCITED',
       getChainPrefix(node),
       uncited.filter(belongsToChain),
-      `that no manifest of ${node} cites: ${why}`,
+      `that no manifest of ${node} refers to: ${why}`,
     ),
     ...summarizeKeysInOneNote(
       'OBJECT_FOREIGN',

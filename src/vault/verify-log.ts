@@ -168,7 +168,7 @@ export function verifyPreviousDigestAndUniqueSlot<M extends LinkedManifestFields
   const findings: Finding[] = [];
   const cited = before === undefined && seq === 1 ? null : before?.sha256;
   if (cited !== undefined && value.previous !== cited) {
-    findings.push(createViolation('CHAIN_BROKEN', key, `${key} does not cite the manifest before it`));
+    findings.push(createViolation('CHAIN_BROKEN', key, `${key} does not refer to the manifest before it`));
   }
   const twin = slots.get(value.slot);
   if (twin !== undefined)

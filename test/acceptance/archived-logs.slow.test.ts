@@ -106,7 +106,7 @@ nodes:
       network.start();
       await sleep(3 * APART * 1000 + 3000);
       await waitForWalArchive(old.values());
-      const doctor = await runCli(['doctor', '--node', 'sync'], { cwd: folder, env });
+      const doctor = await runCli(['doctor', '--verbose', '--node', 'sync'], { cwd: folder, env });
       expect(doctor.stdout).toMatch(/sync\/sequencer: its archived log is \d+ s behind/);
       expect(await runCli(['backup', '--node', 'bank'], { cwd: folder, env })).toMatchObject({ exit: 0 });
       await network.crash(['sequencer']);
@@ -124,7 +124,7 @@ nodes:
       expect(checked).toMatchObject({ exit: 0, json: { code: 'FITS', forks: [], open: [] } });
       expect(await network.forks()).toEqual([]);
       // Later plans must know which events are undone.
-      const status = await runCli(['status'], { cwd: folder, env });
+      const status = await runCli(['status', '--verbose'], { cwd: folder, env });
       expect(status.stdout).toMatch(/restored +to \S+Z by transaction logs, at \S+, by .*: app, participant/);
       network.start();
       await network.oneEvent();

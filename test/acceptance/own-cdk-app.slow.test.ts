@@ -168,7 +168,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     writeFileSync(join(folder, 'elsewhere.yaml'), elsewhere);
     const synth = [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts'];
     const result = failing(() => run(process.execPath, synth, { CONFIG: 'elsewhere.yaml' }));
-    expect(result).toContain('no Lambda can capture participant of participant-1');
+    expect(result).toContain('no Lambda can back up participant of participant-1');
   });
 
   test('each config mistake is reported without a stack trace', () => {

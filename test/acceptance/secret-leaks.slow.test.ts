@@ -117,7 +117,14 @@ describeWithPostgres('secrets', () => {
     const inJson = everything.flatMap(({ stdout, stderr }) => find(Buffer.from(stdout + stderr)));
     expect(inJson).toEqual([]);
     const options = { cwd: fixture.folder, env: { ...fixture.env, ...env } };
-    for (const verb of [['show', 'latest'], ['status'], ['plan'], ['sets'], ['verify'], ['doctor']]) {
+    for (const verb of [
+      ['show', 'latest', '--verbose'],
+      ['status', '--verbose'],
+      ['plan'],
+      ['sets'],
+      ['verify'],
+      ['doctor', '--verbose'],
+    ]) {
       const { stdout, stderr } = await runCli(verb, options);
       expect(stdout).toMatch(/\w/);
       expect(find(Buffer.from(stdout + stderr))).toEqual([]);

@@ -23,14 +23,14 @@ test('a component that no Lambda can back up is reported, with a fix', () => {
   const database =
     "{ name: p-1, protocol: canton, components: { participant: { postgres: { url: 'postgres://u@db/p' } } } }";
   expect(warned(AWS, database)).toEqual([
-    expect.stringMatching(/no Lambda can capture participant of p-1, .* needs `fargate`.*`ledgerhold serve`\.$/),
+    expect.stringMatching(/no Lambda can back up participant of p-1, .* needs `fargate`.*`ledgerhold serve`\.$/),
   ]);
   const keys = `{ name: v-1, protocol: splice, components: { participant: { rds: a }, validator-app: { rds: b } }, identities: {
     url: 'https://v.example.com/api/validator',
     auth: { tokenUrl: 'https://auth.example.com/token', clientId: backup, clientSecret: { env: SECRET } } } }`;
   expect(warned(AWS, keys)).toEqual([
     expect.stringMatching(
-      /no Lambda can capture identities of v-1, .*on AWS\. Keys need HTTPS .*`{ secretsManager: ARN }`/,
+      /no Lambda can back up identities of v-1, .*on AWS\. Keys need HTTPS .*`{ secretsManager: ARN }`/,
     ),
   ]);
 });

@@ -67,14 +67,14 @@ async function succeed(...args: string[]): Promise<string> {
     for (const Bucket of ['backups', 'bank-a'])
       await client.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }));
     await configure({ vault: { s3 }, members: [{ ...s3, id: 'bank-a', bucket: 'bank-a', account: '222222222222' }] });
-    expect((await run('doctor')).stdout).toContain('never expire');
+    expect((await run('doctor', '--verbose')).stdout).toContain('never expire');
     const Rules = [
       { Status: 'Enabled' as const, Filter: { Prefix: '' }, NoncurrentVersionExpiration: { NoncurrentDays: 30 } },
     ];
     await client.send(
       new PutBucketLifecycleConfigurationCommand({ Bucket: 'backups', LifecycleConfiguration: { Rules } }),
     );
-    expect((await run('doctor')).stdout).not.toContain('never expire');
+    expect((await run('doctor', '--verbose')).stdout).not.toContain('never expire');
     // The check gets in with these credentials, and finds that they may do too much.
     expect((await run('members', 'add', 'bank-a')).stdout).toMatch(/DELET/);
   });

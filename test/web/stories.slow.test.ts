@@ -112,7 +112,9 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     const { page, panel } = view;
 
     await page.getByText(/problems? needs? attention/).waitFor();
-    await panel('Nodes').getByText(/^3 d/).waitFor();
+    await panel('Nodes')
+      .getByText(/^3 days/)
+      .waitFor();
     await panel('Nodes').getByRole('img', { name: 'Backups on 1 day of the last 30' }).first().waitFor();
     const problems = panel('Problems').getByRole('listitem');
     await problems.getByText(/the run of .* failed.*password authentication failed/i).waitFor();

@@ -94,7 +94,7 @@ async function startFargateDumpTask(order: DumpOrder, placement: DumpTaskPlaceme
       ],
     },
   });
-  const about = `to dump ${component} of ${node} (slot ${slot}, attempt ${fence})`;
+  const about = `to dump ${component} of ${node} (backup for ${slot}, attempt ${fence})`;
   const { tasks = [], failures = [] } = await callEcs(about, () => ecs.send(command));
   const [started] = tasks;
   if (started?.taskArn !== undefined) return started.taskArn;

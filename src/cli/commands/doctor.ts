@@ -44,6 +44,6 @@ async function runDoctorCommand(cli: CliContext, options: Options): Promise<Comm
     code: report.status,
     data: toDoctorJson(report),
     schema: DoctorJson,
-    text: formatDoctorReport(report),
+    text: formatDoctorReport(report, cli.flags.verbose === true),
   };
 }

@@ -33,7 +33,12 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runReport(cli: CliContext, flags: WriteReportRequest & VaultAccess): Promise<CommandResult> {
   const data = await writeReport(await loadVaultContext(cli, flags), flags);
-  return { ...RESULT_CODES[data.report.result], data, schema: WrittenReport, text: formatWrittenReport(data) };
+  return {
+    ...RESULT_CODES[data.report.result],
+    data,
+    schema: WrittenReport,
+    text: formatWrittenReport(data, cli.flags.verbose === true),
+  };
 }
 
 /** An auditor has neither config nor vault, and needs only the key. */

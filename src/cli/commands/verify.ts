@@ -14,10 +14,10 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('[set...]', 'node/number, a number, a scheduled time, or latest; default: the newest of each node')
     .option('--all', 'every backup; a vault without backups, as at a member, is always read completely')
-    .option('--quick', 'only the structure, without reading the artifacts')
+    .option('--quick', 'only the structure, without reading the backed-up files')
     .option('--no-chain-files', 'everything but chain files, for a member that receives none')
     .option('--no-checkpoint', 'read everything again, also what this config’s key has verified in the last 7 days')
-    .option('--deep', 'also open every artifact and read its positions again')
+    .option('--deep', 'also decrypt every file, and check its contents again')
     .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)
     .option(...NO_RECORD_OPTION)

@@ -76,7 +76,9 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'postgres install': [['For servers of PostgreSQL 16', 'postgres install 16']],
   history: [['List the files of a chain as JSON lines', 'history --node consortium --format jsonl']],
   'import-history': [['Import an export with its list of files', 'import-history history.json --files ./export']],
-  'chain verify': [['Verify a folder of exports and their seals', 'chain verify ./export --genesis genesis.json']],
+  'chain verify': [
+    ['Verify a folder of exports, and who signed the blocks', 'chain verify ./export --genesis genesis.json'],
+  ],
   'members list': [['See what each member has received', 'members list']],
   'members add': [
     [

@@ -2,6 +2,18 @@ import { NEEDS } from '../../core/checks/results.ts';
 import type { Assessment, HealthFinding, Recovery } from '../../core/findings.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
 
+export const formatVerdict = ({ needsAttention, recovery }: Assessment): string =>
+  `${needsAttention ? 'NEEDS ATTENTION. ' : ''}${formatRestorable(recovery)}.`;
+
+function formatRestorable(recovery: readonly Recovery[]): string {
+  const [only, ...others] = recovery;
+  if (only === undefined) return 'There is no backup';
+  if (others.length === 0) return `${only.node} ${ONE_NODE[only.restorable]}`;
+  return `${recovery.filter(({ restorable }) => restorable === 'yes').length} of ${recovery.length} nodes can be restored`;
+}
+
+const ONE_NODE = { yes: 'can be restored', no: 'cannot be restored', unknown: 'may not be restorable' } as const;
+
 export const formatFindings = (findings: readonly HealthFinding[]): string[] =>
   findings.flatMap(({ severity, message, remedy, runbook }) => [
     `${severity.padEnd(7)}  ${message}`,
@@ -16,13 +28,13 @@ export function formatRecovery({ restorable, backup, lossSeconds, reason }: Reco
   return `${restorable === 'no' ? 'NO' : restorable}${from}${reason === undefined ? '' : ` (${reason})`}`;
 }
 
-/** `read 38 min ago · restore tested 2 d ago (validator-1/200) · key confirmed 19 d ago`. */
+/** `read 38 min ago · restore tested 2 days ago (validator-1/200) · key confirmed 19 days ago`. */
 export const formatConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery): string | undefined =>
   restoreTested && [read, restoreTested, keyConfirmed].flatMap((each) => each?.text ?? []).join(' · ');
 
 export function formatNextRun({ nextRunAt, maxLossSeconds }: Recovery, now: Date): string | undefined {
   if (nextRunAt === undefined)
-    return maxLossSeconds === undefined ? undefined : 'not known: no scheduler is seen at work';
+    return maxLossSeconds === undefined ? undefined : 'unknown: the scheduler does not seem to be running';
   return `in ${formatSeconds((Date.parse(nextRunAt) - now.getTime()) / 1000)}, at ${nextRunAt.replace('.000', '')}`;
 }
 
@@ -32,9 +44,10 @@ const SUMMARIES: Readonly<Record<string, string>> = {
   [NEEDS.config]: `schedules, running nodes, second vault and AWS (${NEEDS.config})`,
 };
 
-/** One line for each check that could not run, and one for all checks that were left out for the same reason. */
-export function formatNotChecked({ notChecked }: Assessment): string[] {
-  return [...Map.groupBy(notChecked, ({ reason }) => reason)].map(
+/** One line for each reason why checks did not run. That only `doctor` runs the probes is a detail. */
+export function formatNotChecked({ notChecked }: Assessment, isVerbose = true): string[] {
+  const shown = notChecked.filter(({ reason }) => isVerbose || reason !== NEEDS.probe);
+  return [...Map.groupBy(shown, ({ reason }) => reason)].map(
     ([reason, checks]) =>
       `not checked: ${SUMMARIES[reason] ?? `${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`}`,
   );
@@ -42,6 +55,7 @@ export function formatNotChecked({ notChecked }: Assessment): string[] {
 
 /** The whole assessment, for a vault without a config. */
 export const formatAssessment = (assessment: Assessment): string[] => [
+  formatVerdict(assessment),
   ...formatFindings(assessment.findings),
   ...formatTable(
     assessment.recovery.flatMap((recovery) => {

@@ -1,30 +1,43 @@
 import { WORST_SEVERITY_FIRST } from '../../core/checks/results.ts';
 import type { Severity } from '../../core/findings.ts';
+import { formatCount } from '../../core/format-count.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
 
-/** The counts come first, then the problems, each with its remedy. What is fine follows, by check. */
-export function formatDoctorReport({ checks, hasRestarted }: DoctorReport): string[] {
-  const all = checks.flatMap(({ check: { title }, findings }) => findings.map((finding) => ({ ...finding, title })));
-  const sections = WORST_SEVERITY_FIRST.map((severity) => all.filter(({ level }) => level === severity));
-  const lines = sections.flatMap((findings) => [
-    ...(findings.length === 0 ? [] : ['']),
-    ...findings.flatMap(({ level, title, text, remedy }) => [
-      `${level.padEnd(7)}  ${title.padEnd(TITLE_WIDTH)}  ${text}`,
-      ...(remedy === undefined ? [] : [`         → ${remedy}`]),
-    ]),
-  ]);
-  const counts = sections.flatMap(([first, ...more]) =>
-    first ? `${more.length + 1} ${SUMMARY_LABELS[first.level]}` : [],
+/** The verdict comes first, then the problems, each with its remedy. What is fine follows only with `isVerbose`. */
+export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): string[] {
+  const all = report.checks.flatMap(({ check, findings }) => findings.map((finding) => ({ ...finding, check })));
+  // A node that `doctor` has started again is no detail.
+  const shown = all.filter(({ level, text }) => isVerbose || level !== 'ok' || report.restarted.includes(text));
+  const lines = WORST_SEVERITY_FIRST.map((severity) => shown.filter(({ level }) => level === severity)).flatMap(
+    (findings) => [
+      ...(findings.length === 0 ? [] : ['']),
+      ...findings.flatMap(({ level, check, text, remedy }) => [
+        // The one finding about this machine is a list of sentences.
+        ...(check.id === 'machine' ? text.split(/(?<=\.) /) : [text]).map(
+          (line, index) =>
+            `${(index === 0 ? `${level.padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,
+        ),
+        ...(remedy === undefined || remedy === RUN_DOCTOR ? [] : [`         → ${remedy}`]),
+      ]),
+    ],
   );
-  return [`${counts.join(', ')}. ${hasRestarted ? 'Nothing else' : 'Nothing'} was changed.`, ...lines];
+  const counts = WORST_SEVERITY_FIRST.flatMap((severity) => {
+    const count = all.filter(({ level }) => level === severity).length;
+    return count === 0 ? [] : [formatCount(count, ...SUMMARY_LABELS[severity])];
+  });
+  const verdict = `${report.status === 'HEALTHY' ? 'Healthy' : 'NEEDS ATTENTION'}: ${counts.join(', ')}`;
+  return [`${verdict}${isVerbose ? '' : ' (--verbose lists all)'}.`, ...lines];
 }
+
+/** Helps in `status` and in alarms, but not here. */
+const RUN_DOCTOR = 'Run `ledgerhold doctor`.';
 
 /** Most titles fit. A column for the longest would leave the text half of a terminal. */
 const TITLE_WIDTH = 15;
 
-const SUMMARY_LABELS: Readonly<Record<Severity, string>> = {
-  fail: 'to fix',
-  unknown: 'unknown',
-  warn: 'to review',
-  ok: 'fine',
+const SUMMARY_LABELS: Readonly<Record<Severity, readonly [one: string, many: string]>> = {
+  fail: ['problem', 'problems'],
+  unknown: ['check without a result', 'checks without a result'],
+  warn: ['warning', 'warnings'],
+  ok: ['check passed', 'checks passed'],
 };

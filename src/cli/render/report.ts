@@ -6,20 +6,29 @@ import { formatTable } from '../../features/shared/format.ts';
 
 const MAX_ROWS_PER_CONTROL = 3;
 
+const VERDICTS: Readonly<Record<Report['result'], string>> = {
+  met: 'All requirements are met',
+  'not-met': 'Not all requirements are met',
+  unknown: 'It is not known whether all requirements are met',
+};
+
 function formatHeading(report: Pick<Report, 'network' | 'from' | 'to' | 'timeZone' | 'result'>): string {
   const { network, from, to, timeZone, result } = report;
   const formatTime = createTimeFormatter(timeZone);
-  return `${network ?? 'unknown network'}, ${formatTime(from)} to ${formatTime(to)} (${timeZone}): ${RESULT_LABELS[result]}`;
+  return `${VERDICTS[result]} for ${network ?? 'this vault'}, from ${formatTime(from)} to ${formatTime(to)} (${timeZone}).`;
 }
 
-export const formatWrittenReport = ({ report, files, stored }: WrittenReport): string[] => [
-  formatHeading(report),
-  ...formatTable(report.controls.flatMap(buildControlRows)),
-  '',
-  report.signer === null ? 'Written, without a signature:' : 'Written and signed:',
-  ...files.map((path) => `  ${path}`),
-  ...(stored === null ? [] : [`Stored in the vault as ${stored}`]),
-];
+/** Without `isVerbose`, lists only the requirements that are not known to be met. */
+export function formatWrittenReport({ report, files, stored }: WrittenReport, isVerbose: boolean): string[] {
+  const shown = report.controls.filter(({ result }) => isVerbose || result === 'not-met' || result === 'unknown');
+  return [
+    formatHeading(report),
+    ...formatTable(shown.flatMap(buildControlRows)),
+    report.signer === null ? 'Wrote the report, without a signature:' : 'Wrote and signed the report:',
+    ...files.map((path) => `  ${path}`),
+    ...(stored === null ? [] : [`Stored in the vault as ${stored}`]),
+  ];
+}
 
 function buildControlRows({ title, result, rows }: Control): string[][] {
   const problems = rows.filter((row) => row.result === 'not-met' || row.result === 'unknown');

@@ -21,7 +21,7 @@ function describeSlotResult(result: SlotResult): string {
 
 function describeRun(run: RunResult): string {
   if (run.outcome !== 'sealed') return 'exists already';
-  const { set, verdict, identities } = run;
+  const { set, identities } = run;
   const missing = identities?.state === 'missing' ? `, without the node’s identities: ${identities.why}` : '';
-  return `finished as ${set}, ${describeOrder(verdict)}${missing}`;
+  return `finished as ${set}${describeOrder(run)}${missing}`;
 }

@@ -71,7 +71,7 @@ function findUncapturableComponents({ name }: SetNode, sources: Sources): AwsPro
       id: 'elsewhere',
       subject: name,
       severity: isInRds ? 'fail' : 'warn',
-      message: `no Lambda can capture ${names} of ${name}, so every run of that node fails on AWS`,
+      message: `no Lambda can back up ${names} of ${name}, so every run of that node fails on AWS`,
       remedy: remedies.join(' '),
     },
   ];

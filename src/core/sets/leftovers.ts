@@ -23,18 +23,17 @@ export const SWEEP_GRACE_HOURS = 24;
 export const classifyLeftoverRuns = <F extends RunFolder>(runs: readonly F[], now: Date): Leftover<F>[] =>
   runs.map((run) => {
     const keepReason = findKeepReason(run, now);
-    const reason = keepReason ?? `no backup cites it, and nothing has happened in its slot for ${SWEEP_GRACE_HOURS} h`;
+    const reason = keepReason ?? `no backup uses it, and its run has been silent for ${SWEEP_GRACE_HOURS} h`;
     return { run, sweep: keepReason === undefined, reason };
   });
 
 function findKeepReason({ cited, lease, fence }: RunFolder, now: Date): string | undefined {
-  if (cited) return 'a manifest cites it';
-  if (lease === undefined) return 'no lease says whether its run has ended';
-  if (fence > lease.fence) return 'its attempt is newer than the lease: a run may be starting';
-  if (lease.state === 'sealed' && fence === lease.fence)
-    return 'its lease says that it was sealed, but no manifest cites it';
+  if (cited) return 'a backup uses it';
+  if (lease === undefined) return 'it is not known whether its run has ended';
+  if (fence > lease.fence) return 'its run may be starting';
+  if (lease.state === 'sealed' && fence === lease.fence) return 'its run finished, but no backup refers to it';
   const endedAt = Date.parse(lease.state === 'held' ? lease.expiresAt : lease.at);
   const hours = (now.getTime() - endedAt) / 3_600_000;
   if (hours > SWEEP_GRACE_HOURS) return undefined;
-  return hours < 0 && lease.state === 'held' ? 'a run holds its slot' : 'its slot ended less than a day ago';
+  return hours < 0 && lease.state === 'held' ? 'its run is in progress' : 'its run ended less than a day ago';
 }

@@ -386,7 +386,7 @@ const describeUnorderedSnapshots = (
       .filter(([{ component: lower }, { component: upper }]) => {
         return !order.some(([before, after]) => before === lower && after === upper);
       })
-      .map(() => `${snapshot.component} is in a snapshot, and the order does not prove ${invariant.id}`),
+      .map(() => `${snapshot.component} is in a snapshot, and the backup order does not guarantee ${invariant.id}`),
   );
 
 /** Components that an invariant applies to, but that were not compared: they could hide a fork. */

@@ -118,7 +118,7 @@ function markProtectedSets<S extends RetainableSet>(
     if (set.pinned === true) addKeepReason(set, 'pinned');
     if (user !== undefined) addKeepReason(set, `in use: ${user}`);
     // A future date means that a clock is wrong. Never drop a set of unknown age.
-    if (!(Date.parse(set.sealedAt) <= now.getTime())) addKeepReason(set, 'sealed in the future');
+    if (!(Date.parse(set.sealedAt) <= now.getTime())) addKeepReason(set, 'dated in the future');
   }
 }
 

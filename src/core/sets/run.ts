@@ -59,7 +59,7 @@ export function normalizeSlot(request: { readonly slot: string; readonly reason:
   const id = Slot.safeParse(request.slot);
   if (request.reason !== 'schedule' && id.success) return id.data;
   throw new NotASlot(
-    `"${request.slot}" is not a valid slot for a run with the reason ${request.reason}`,
+    `"${request.slot}" is not a valid scheduled time for a run with the reason ${request.reason}`,
     request.reason === 'schedule'
       ? 'Check the input of the schedule: its slot must be <aws.scheduler.scheduled-time>, which EventBridge replaces.'
       : 'Give a time such as 2026-11-21T09:00:00Z, or an id of at most 64 letters, digits, dots and hyphens.',

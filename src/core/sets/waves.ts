@@ -126,7 +126,7 @@ function computeRolePredecessors({ order }: Ordering): ReadonlyMap<string, Reado
 }
 
 function explainWave(predecessorNames: readonly string[], { orderReason }: Ordering): string {
-  if (predecessorNames.length === 0) return 'nothing has to be captured before it';
+  if (predecessorNames.length === 0) return 'nothing has to be backed up before it';
   return `after ${predecessorNames.join(', ')}${orderReason === undefined ? '' : `: ${orderReason}`}`;
 }
 
@@ -174,8 +174,8 @@ function assertSharedSnapshotsKeepOrder<Name extends string>(
     throw new SharedSource(
       `${owner} and ${component} are on the same instance, ${instance}: its one snapshot is taken for ${owner}, but ${component} must come after ${missed.join(', ')}`,
       oneMoment === 'possible'
-        ? 'Put all of them on one instance or each on its own, capture them with dumps, or stop what writes to them with `quiesce`, in a config without `aws`.'
-        : 'Put all of them on one instance or each on its own, or capture them with dumps.',
+        ? 'Put all of them on one instance or each on its own, back them up with dumps, or stop what writes to them with `quiesce`, in a config without `aws`.'
+        : 'Put all of them on one instance or each on its own, or back them up with dumps.',
     );
   }
 }

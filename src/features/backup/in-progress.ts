@@ -57,7 +57,7 @@ export async function markAbortedExecutionsFailed(
   const hasEndedExecution = ({ holder }: Lease) => ended.has(holder);
   const gone = status.running.find(hasEndedExecution);
   if (gone === undefined) return status;
-  const message = `its execution was stopped; the next run takes over when the lease ends, at ${gone.expiresAt}`;
+  const message = `its execution was stopped; the next run can take over at ${gone.expiresAt}`;
   const failed: Lease = { ...gone, state: 'failed', error: { name: EXECUTION_GONE, message } };
   return { ...status, running: status.running.filter((lease) => !hasEndedExecution(lease)), failed };
 }

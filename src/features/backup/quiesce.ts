@@ -167,7 +167,7 @@ export function createRdsSnapshotCapture(
       const position = read.get(component);
       const server = servers.rds.get(component);
       if (position === undefined || server === undefined)
-        throw new Error(`${component} was not captured with its server`);
+        throw new Error(`${component} was not backed up with its server`);
       return {
         ...server,
         startedAt: position.at,

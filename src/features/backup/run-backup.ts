@@ -122,7 +122,7 @@ export async function readSealedSetResult(
   if (claimSlot.outcome === 'running') throw createSlotRunningError(slot, claimSlot.fence);
   const set = sealManifest?.set ?? claimSlot.set;
   const manifest = await readManifest(vault, node, Number(set.split('/')[1]));
-  if (manifest === undefined) throw new Error(`the backup ${set} was sealed, but its manifest is missing`);
+  if (manifest === undefined) throw new Error(`the backup ${set} finished, but its manifest is missing`);
   return { outcome: sealManifest === undefined ? 'already-sealed' : 'sealed', set, manifest, vault };
 }
 
@@ -139,5 +139,5 @@ export async function readWorkflowDefinition(name: 'backup' | 'chain'): Promise<
 export const createSlotRunningError = (slot: Slot, fence: number): SlotRunning =>
   new SlotRunning(
     `another run is taking the backup for ${slot} (attempt ${fence})`,
-    'Wait for it: `ledgerhold status` shows it. If its process is gone, its lease ends within 15 minutes.',
+    'Wait for it: `ledgerhold status` shows it. If its process is gone, you can run the backup again within 15 minutes.',
   );

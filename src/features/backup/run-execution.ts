@@ -28,7 +28,7 @@ export interface ExecutionMessages {
 
 const BACKUP_MESSAGES: ExecutionMessages = {
   unfinished: 'the backup was finished',
-  afterStop: 'Run the backup again. After at most 15 minutes, when the lease has expired, it takes over.',
+  afterStop: 'Run the backup again. It takes over from the stopped run after at most 15 minutes.',
   afterInterrupt: (id) =>
     `The run continues on AWS: \`ledgerhold status\` shows it. To stop it: aws stepfunctions stop-execution --execution-arn ${id}`,
 };

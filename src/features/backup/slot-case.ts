@@ -15,6 +15,6 @@ export async function assertNoSlotCaseConflict(vault: Vault, node: string, slot:
   for await (const { key } of vault.list(getLeasesPrefix(node))) {
     const [, , other = ''] = key.split('/');
     if (other === slot || other.toLowerCase() !== slot.toLowerCase()) continue;
-    throw new UsageError(`slot ${slot} differs from ${other} only in letter case`, 'Use another name.');
+    throw new UsageError(`--slot ${slot} differs from the earlier ${other} only in letter case`, 'Use another name.');
   }
 }

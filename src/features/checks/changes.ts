@@ -29,7 +29,8 @@ async function checkNode(ctx: CheckContext, { node, databases }: PreparedNode): 
     const forgotten = describeForgottenKeyChanges(id, live);
     const warnings = forgotten === undefined ? [] : [toWarnFinding(forgotten.what, forgotten.remedy)];
     const changes = describeChanges(findChanges(getBackupInventory(last.value.facts, component), live));
-    if (changes.length === 0) return [toOkFinding(`${backup} has those of ${component}`), ...warnings];
+    if (changes.length === 0)
+      return [toOkFinding(`${backup} has the current keys and packages of ${component}`), ...warnings];
     const text = `${id} has what its newest backup, ${backup}, lacks: ${changes.join(', ')}`;
     const remedy =
       running.length > 0

@@ -43,7 +43,7 @@ async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node
   const set = formatSetId(name, head.value.seq);
   const ageWarning = getAgeWarning(classifySetAge(head.value.sealedAt, clock.now(), getRestoreAgeLimit(node)));
   return [
-    toOkFinding(`${set} is the newest, and the next one can follow it`),
+    toOkFinding(`${set} is the newest backup, and nothing blocks the next one`),
     ...(ageWarning === undefined
       ? []
       : [toWarnFinding(`${set}: ${ageWarning}`, `Run \`ledgerhold backup --node ${name}\`.`)]),

@@ -74,7 +74,7 @@ function checkPublicKeyCopy(signingKeyFingerprint: string, publicKeyPems: readon
   );
 }
 
-/** Checks that artifacts are encrypted, and that the given identity can decrypt them. */
+/** Checks that backups are encrypted, and that the given identity can decrypt them. */
 export const encryptionCheck: Check = {
   id: 'encryption',
   title: 'encryption',
@@ -85,7 +85,7 @@ export const encryptionCheck: Check = {
     }
     const written = [...config.nodes, ...listChainCompanionNodes(config)];
     if (config.encryption === 'none' && !written.some((node) => writesUnencrypted(config, node))) {
-      return [toOkFinding('artifacts are encrypted by the key of the deployed stack')];
+      return [toOkFinding('backups are encrypted by the key of the deployed stack')];
     }
     const { encoding } = await openEncryption(ctx);
     if (encoding === undefined) {
@@ -94,7 +94,7 @@ export const encryptionCheck: Check = {
       ];
     }
     return [
-      toOkFinding(`artifacts are encrypted (${encoding})`),
+      toOkFinding(`backups are encrypted (${encoding})`),
       ...(await withRecording(ctx, 'doctor --identity FILE', testDecryptionOfNewestSets)),
     ];
   },
@@ -117,7 +117,7 @@ async function testDecryptionOfNewestSets(ctx: CheckContext): Promise<readonly C
         const artifact = await findSmallestEncryptedArtifact(ctx, manifest);
         const { node, seq } = manifest.value;
         if (artifact === undefined)
-          return [toDecryptionNotTestedWarning(`${formatSetId(node, seq)} has no encrypted artifact`)];
+          return [toDecryptionNotTestedWarning(`${formatSetId(node, seq)} has no encrypted file`)];
         // Decrypts the whole stream and discards the bytes: truncation is detected only at the end of the file.
         for await (const _ of openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: true }));
         return [toOkFinding(`the identity opens ${artifact.key}`)];

@@ -52,7 +52,7 @@ async function listIdentityFileRisks({ config, path, resolvePath }: CheckContext
   const files = await findAgeIdentityFiles(new Set(folders));
   return files.map(
     (file) =>
-      `${file}, an age identity, is beside the backup that it may open: move it offline, and test that copy with \`ledgerhold doctor --identity FILE\`.`,
+      `${file}, a decryption key, is stored next to the backups: move it offline, and test that copy with \`ledgerhold doctor --identity FILE\`.`,
   );
 }
 

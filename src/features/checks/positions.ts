@@ -42,7 +42,7 @@ const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
   'wrong order: restore the newest backup from before.';
 const PRUNED_REMEDY =
-  'Reset or onboard the reader again, or take it out of the config. Until then new backups are not verified.';
+  'Reset the database that is ahead, or onboard it again, or take it out of the config. Until then new backups are not verified.';
 
 /** Compares the positions of one node's databases. */
 export function checkPositionInvariants(

@@ -37,7 +37,7 @@ export const vaultCheck: Check = {
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
-      : [toOkFinding(`${vault.url} answers, is ours, can be written to, and refuses to overwrite`)];
+      : [toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`)];
   },
 };
 

@@ -39,8 +39,8 @@ export interface DoctorReport {
   readonly checks: readonly CheckResult[];
   /** Absent before a deployment. */
   readonly assessment?: Assessment;
-  /** Whether a node that a killed run had left stopped was started again. */
-  readonly hasRestarted: boolean;
+  /** The text of the finding for each node that a killed run had left stopped, and that was started again. */
+  readonly restarted: readonly string[];
 }
 
 /** `doctor` is run to find out why something hangs, so it waits for the errors of the nodes' own time limits. */
@@ -89,8 +89,8 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
     ),
     ...run.results,
   ];
-  const hasRestarted = restarts.some(({ remedy }) => remedy === undefined);
-  return { ...toReport(results), assessment: toAssessment(run), hasRestarted };
+  const restarted = restarts.flatMap(({ text, remedy }) => (remedy === undefined ? [text] : []));
+  return { ...toReport(results), assessment: toAssessment(run), restarted };
 }
 
 /**
@@ -145,7 +145,7 @@ function toReport(results: readonly CheckResult[]): DoctorReport {
   }));
   const kinds = checks.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];
-  return { status: toHealthStatus(problemKinds), problemKinds, checks, hasRestarted: false };
+  return { status: toHealthStatus(problemKinds), problemKinds, checks, restarted: [] };
 }
 
 /** Picks the worst status. As with exit codes, "unknown" outranks a failed external service, but no other error. */

@@ -113,7 +113,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     if (deliveryResult !== undefined && deliveryResult.objects > 0) {
       logProgress(
         ctx,
-        `${member}: ${formatCount(deliveryResult.objects, 'object')} delivered, ${formatBytes(deliveryResult.totals.bytes)} in all`,
+        `${member}: ${formatCount(deliveryResult.objects, 'file')} delivered; its copy has ${formatBytes(deliveryResult.totals.bytes)}`,
       );
     }
     releaseMemberAndRedeliverIfSkipped(member);
@@ -153,7 +153,10 @@ async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal, recordF
         bytes: MAX_READ_BACK_BYTES,
       });
       if (objects > 0)
-        logProgress(ctx, `${member.member}: ${formatCount(objects, 'object')} read back, ${formatBytes(bytes)}`);
+        logProgress(
+          ctx,
+          `${member.member}: ${formatCount(objects, 'file')} of its copy read back and checked, ${formatBytes(bytes)}`,
+        );
       if (fault !== undefined) logProgress(ctx, `${member.member}: ${fault.name}: ${fault.message}`);
     } catch (error) {
       // An error of one member must not stop the others.

@@ -33,7 +33,7 @@ export async function readBackAndLog(
         return { whole: 0, bytes: 0, repaired: [], damaged: [], failure: error };
       },
     );
-    if (whole > 0) logProgress(ctx, `${node}: ${formatBytes(bytes)} read back`);
+    if (whole > 0) logProgress(ctx, `${node}: ${formatBytes(bytes)} of its backups read back and found intact`);
     for (const line of [...repaired, ...damaged]) logWarning(ctx, `${node}: damaged: ${line}`);
     if (failure !== undefined) logWarning(ctx, `${node}: not read back: ${failure.message}. ${failure.remedy}`);
     if (damaged.length > 0) recordFailure?.({ step: 'read-back', subject: node, error: new BackupDamaged(damaged) });

@@ -67,7 +67,9 @@ export const BackupDamaged = defineError('BackupDamaged', 'violation', (damaged:
   'Run `ledgerhold verify --all`, and put back what it names from another copy. If that is impossible, as for a snapshot, run `ledgerhold prune --damaged`.',
 ]);
 
-export const describeOrder = (verdict: string): string => `order ${verdict === 'proven' ? 'verified' : 'NOT verified'}`;
+/** `, order verified`. Empty for a chain, which has no order: only its runs have `unfinished`. */
+export const describeOrder = ({ verdict, unfinished }: Extract<RunResult, { outcome: 'sealed' }>): string =>
+  unfinished === undefined ? `, order ${verdict === 'proven' ? 'verified' : 'NOT verified'}` : '';
 
 export const isSealedWithMoreToExport = (slotResult: SlotResult): boolean =>
   slotResult.state === 'done' && slotResult.run.outcome === 'sealed' && slotResult.run.unfinished === true;
@@ -87,8 +89,7 @@ export async function runBackupAndRetention(
     return { state: 'running' };
   }
   for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) ports.alarms.release(alarm, node);
-  if (run.value.outcome === 'sealed')
-    ports.log(`${node}: backup ${run.value.set} finished, ${describeOrder(run.value.verdict)}`);
+  if (run.value.outcome === 'sealed') ports.log(`${node}: backup ${run.value.set} finished${describeOrder(run.value)}`);
   const errors = await runRetentionAndUpdateAlarms(job);
   return errors.length === 0 ? { state: 'done', run: run.value } : { state: 'failed', errors, run: run.value };
 }

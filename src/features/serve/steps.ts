@@ -87,7 +87,7 @@ async function runScheduledSetBackup(
   // Prepared for each run, because a secret may have changed.
   const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, name));
   const onCapture = (component: string, { kind }: { readonly kind: string }) => {
-    if (kind !== 'progress') logProgress(ctx, `${name}: ${component} ${kind}`);
+    if (kind !== 'progress') logProgress(ctx, `${name}: backup of ${component} ${kind}`);
   };
   try {
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;

@@ -50,7 +50,10 @@ export async function prepareNodeDatabasesAndOrder(
 ): Promise<PreparedNode> {
   if (isChainNode(node)) {
     const remedy = 'Set enabled: false for this node, or name another one with --node.';
-    throw new NotSupportedYet(`node ${node.name} is of protocol ${node.protocol}, which is not captured yet`, remedy);
+    throw new NotSupportedYet(
+      `node ${node.name} is of protocol ${node.protocol}, which cannot be backed up yet`,
+      remedy,
+    );
   }
   const known = getProtocol(node.protocol);
   const databases = await resolveDatabases(ctx, node, names);
@@ -68,7 +71,7 @@ export async function prepareNodeDatabasesAndOrder(
   }
   const plan = sortIntoWaves(components, protocol, getQuiesceStatus(node));
   if (node.chain === undefined) return { node, protocol, components, databases, plan };
-  const reason = `after the history of ${node.chain.name} is sealed: ${protocol.orderReason}`;
+  const reason = `after the blocks of ${node.chain.name} were backed up: ${protocol.orderReason}`;
   const reasons = Object.fromEntries(components.map(({ component }) => [component, reason]));
   return { node, protocol, components, databases, plan: { ...plan, reasons } };
 }
@@ -152,9 +155,9 @@ export function parseSlot(text: string, timeZone: string): Slot {
   if (/^\d{4}-\d\d-\d\dT/.test(text)) {
     const time = parseUserTime(text, timeZone);
     if ('instant' in time) return toSlot(time.instant);
-    throw new UsageError(`"${text}" is not a slot: ${time.wrong}`, time.write ?? remedy);
+    throw new UsageError(`--slot "${text}" is not a valid time: ${time.wrong}`, time.write ?? remedy);
   }
   const slot = Slot.safeParse(text);
   if (slot.success) return slot.data;
-  throw new UsageError(`"${text}" is not a slot`, remedy);
+  throw new UsageError(`--slot "${text}" is neither a time nor a valid id`, remedy);
 }

@@ -90,5 +90,5 @@ const MISSING_SERVER_FEATURES: readonly { readonly pattern: RegExp; readonly rem
     remedy:
       'Use a server that was built with lz4: a package of Debian, Ubuntu or postgresql.org, or from version 17 on one of `ledgerhold postgres install`',
   },
-  { pattern: /^syntax error/, remedy: 'Use a server of the version that the database was captured from, or newer' },
+  { pattern: /^syntax error/, remedy: 'Use a server of the version that the database was backed up from, or newer' },
 ];

@@ -11,7 +11,7 @@ export const cantonUsers: Protocol = {
     queries: [],
     read: (role) =>
       convertPositionErrorsToResult(() => {
-        throw new WrongDatabase(`the ${role} of a participant are captured by its API, not from a database`);
+        throw new WrongDatabase(`the ${role} of a participant are backed up by its API, not from a database`);
       }),
   },
   contents: { [USERS_CONTENT]: parseUsersReading },
@@ -20,7 +20,7 @@ export const cantonUsers: Protocol = {
     maxAgeDays: 365,
     maxAgeReason: 'our own policy: users and rights do not expire, but an old list has people who have left',
     loses: [
-      'users and rights that were created after the capture',
+      'users and rights that were created after the backup',
       'users of other identity providers: the API shows them only to a login of theirs',
       'packages themselves: the document has only their ids',
     ],

@@ -20,7 +20,7 @@ export const usersCheck: NodeCheck<CantonUsersNode> = {
         : [
             {
               level: 'warn' as const,
-              text: `${node.name}: users of the identity providers ${hidden.join(', ')} are not captured`,
+              text: `${node.name}: users of the identity providers ${hidden.join(', ')} are not backed up`,
               remedy: 'The API shows them only to a login of the same provider. Keep a list of them yourself.',
             },
           ]),

@@ -56,7 +56,7 @@ export function describeAddedOrChangedResources(actual: UsersDocument, captured:
       const more = before === undefined ? [] : subtractByKey(rights, before.rights, toCanonicalText);
       return [
         ...describeChangedFields(name, user, before?.user),
-        ...more.map((right) => `${name} may ${formatRight(right)}, and could not at the capture`),
+        ...more.map((right) => `${name} may ${formatRight(right)}, and could not at the backup`),
       ];
     }),
     ...actual.parties.flatMap((each) => describeChangedFields(`party ${each.party}`, each, parties.get(each.party))),
@@ -109,13 +109,13 @@ function describeChangedFields(
   currentResource: object,
   capturedResource: object | undefined,
 ): string[] {
-  if (capturedResource === undefined) return [`${resourceLabel} is there, and was not at the capture`];
+  if (capturedResource === undefined) return [`${resourceLabel} is there, and was not at the backup`];
   const fields = new Set([...Object.keys(currentResource), ...Object.keys(capturedResource)]);
   const differ = [...fields].filter(
     (field) => toCanonicalText(getField(currentResource, field)) !== toCanonicalText(getField(capturedResource, field)),
   );
   return differ.map((field) => {
-    return `${resourceLabel} has ${field} ${formatValue(getField(currentResource, field))}, and had ${formatValue(getField(capturedResource, field))} at the capture`;
+    return `${resourceLabel} has ${field} ${formatValue(getField(currentResource, field))}, and had ${formatValue(getField(capturedResource, field))} at the backup`;
   });
 }
 

@@ -16,11 +16,11 @@ export const LedgerApiFailed = defineError('LedgerApiFailed', 'external', (where
 ]);
 
 export const UsersDamaged = defineError('UsersDamaged', 'violation', (what: string) => [
-  `the captured users cannot be read: ${what}`,
+  `the backed-up users cannot be read: ${what}`,
   'Take them from another backup: --set.',
 ]);
 
 export const OtherParticipant = defineError('OtherParticipant', 'refused', (running: string, captured: string) => [
-  `the running participant is ${running}, and the captured users are those of ${captured}`,
+  `the running participant is ${running}, and the backed-up users are those of ${captured}`,
   'Check `ledgerApi`. A participant with a new id has new parties: create their users by hand.',
 ]);

@@ -70,7 +70,7 @@ export const canton: Protocol = {
       lower: { role: 'cantonbft', counter: 'block-number' },
       upper: { role: 'sequencer', counter: 'block-height' },
       withinNode: true,
-      broken: 'the orderer was captured after its sequencer, but the operators’ manual demands the other order',
+      broken: 'the orderer was backed up after its sequencer, but the operators’ manual demands the other order',
     },
   ],
   positions: createPositionReader([...LEDGER_QUERIES, ...SYNCHRONIZER_QUERIES], {
@@ -88,8 +88,8 @@ export const canton: Protocol = {
       'stated policy: synchronizers usually prune their sequencers after 30 days, and a node that is further behind cannot ' +
       'catch up (no API shows the real limit)',
     loses: [
-      'everything after the capture that no sequencer has any more',
-      'local configuration since the capture: synchronizer connections, users, uploaded packages, repairs, party replication',
+      'everything after the backup that no sequencer has any more',
+      'local configuration since the backup: synchronizer connections, users, uploaded packages, repairs, party replication',
       'rejections that were not delivered yet; ledger offsets may differ from the old ones',
     ],
     buildStartSteps,
@@ -108,7 +108,7 @@ export const canton: Protocol = {
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
       'Submit commands again only when the synchronizer time is later than the stop plus the ledger-time tolerance.',
-      'Repeat the configuration since the capture: synchronizer connections and users.',
+      'Repeat the configuration since the backup: synchronizer connections and users.',
       'Reset applications to the restored offsets, or let them continue by record time for each synchronizer.',
       'Read the body of /health and send a ping: the status stays 200 for some seconds before a forked node crashes.',
     ],

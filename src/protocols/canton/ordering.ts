@@ -27,5 +27,5 @@ export const cantonOrdering: ProtocolOrdering = {
     ['mediator', 'sequencer'],
     ['cantonbft', 'sequencer'],
   ],
-  orderReason: 'a reader must not be ahead of its source, or the restored node forks',
+  orderReason: 'a database must not be newer than the one it reads from, or the restored node forks',
 };

@@ -27,7 +27,7 @@ export const EthereumNode = z
     enabled: z
       .boolean()
       .default(false)
-      .describe('Whether the chain is captured on schedule. You must enable a new chain yourself'),
+      .describe('Whether the chain is backed up on schedule. You must enable a new chain yourself'),
     protocol: z.literal('ethereum'),
     client: z.enum(['geth', 'quorum', 'besu']),
     monitor: z.strictObject(rpcNode).describe('The node from which blocks are read'),
@@ -56,7 +56,7 @@ export const EthereumNode = z
     compression: FileCompression.default('zstd').describe(
       'geth can import files with none and gzip directly, Besu only with none',
     ),
-    components: ChainComponents.optional().describe('Captured after each run of the chain, in separate backups'),
+    components: ChainComponents.optional().describe('Backed up after each run of the chain, in separate backups'),
     restore: ChainRestoreConfig.optional().describe('How restores and restore tests import the chain'),
   })
   .refine(({ client, components }) => components === undefined || client === 'quorum', {

@@ -26,6 +26,6 @@ export const HsmSecretOfOtherNode = defineError(
 );
 
 export const RecoveryUnreadable = defineError('RecoveryUnreadable', 'external', (path: string, why: string) => [
-  `${path} cannot be captured: ${why}`,
+  `${path} cannot be backed up: ${why}`,
   'Check that the plugin `chanbackup` runs (`lightning-cli plugin list`): it writes the file when a channel opens.',
 ]);

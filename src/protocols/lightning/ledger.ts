@@ -13,5 +13,5 @@ export const lightningLedger: SetLedger<LightningNode> = {
   fetched: listLightningComponents,
   getReplicationFolder: ({ folder }) => folder,
   checks: [secretCheck, databaseCheck, spoolCheck],
-  explainWhyUnsupportedOnAws: () => 'only the machine that runs lightningd can capture its files',
+  explainWhyUnsupportedOnAws: () => 'only the machine that runs lightningd can back up its files',
 };

@@ -25,7 +25,7 @@ export const lightning: Protocol = {
     maxAgeReason: 'our own policy: the secret does not expire, and peers close old channels too',
     loses: [
       'every channel: these files only let the peers close them',
-      'channels that were opened after the capture, unless their peers close them',
+      'channels that were opened after the backup, unless their peers close them',
       'payments that were under way, and the penalty if a peer closes with an old state',
       'invoices and the list of payments: take them from the shop’s own copy',
     ],

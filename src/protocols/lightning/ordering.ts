@@ -9,5 +9,5 @@ export const lightningOrdering: ProtocolOrdering = {
     'emergency-recover': { kind: 'fetched', holds: 'what peers need to close the channels', required: true },
   },
   order: [],
-  orderReason: 'the secret never changes, so that either can be captured first',
+  orderReason: 'the secret never changes, so that either can be backed up first',
 };

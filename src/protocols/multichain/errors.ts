@@ -56,7 +56,7 @@ export const CopiedKeyMissing = defineError(
 );
 
 export const WalletChanging = defineError('WalletChanging', 'external', (node: string) => [
-  `the wallet of ${node} gets new addresses faster than they can be captured; nothing was stored`,
+  `the wallet of ${node} gets new addresses faster than they can be backed up; nothing was stored`,
   'Stop what creates addresses for a minute, then run this again.',
 ]);
 
@@ -70,17 +70,17 @@ export const WalletNotWritten = defineError(
 );
 
 export const KeysDamaged = defineError('KeysDamaged', 'violation', (why: string) => [
-  `the captured keys cannot be used: ${why}`,
+  `the backed-up keys cannot be used: ${why}`,
   'Use another backup; `ledgerhold verify --all --deep` says which are good.',
 ]);
 
 export const KeysOfOtherNode = defineError('KeysOfOtherNode', 'refused', (node: string, missing: readonly string[]) => [
   `the backup lacks private keys that ${node} must have, those of ${missing.join(', ')}; nothing was imported`,
-  'Restore a backup that was captured from the node that owns them. If they are no longer needed, correct `addresses` in the config.',
+  'Restore a backup of the node that owns them. If they are no longer needed, correct `addresses` in the config.',
 ]);
 
 export const OtherChain = defineError('OtherChain', 'refused', (node: string, chain: string) => [
-  `${node} runs another chain than the ${chain} that the keys were captured from; nothing was imported`,
+  `${node} runs another chain than the ${chain} that the keys were backed up from; nothing was imported`,
   'Start a node that is connected to the old network, and name it in the config.',
 ]);
 

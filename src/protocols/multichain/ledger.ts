@@ -46,7 +46,7 @@ function explainFilesNotOnAws(node: MultiChainNode): string | undefined {
   const files = [...listDataFolderComponentIfConfigured(node), ...listWalletFileComponents(node)].map(
     ({ component }) => component,
   );
-  return files.length === 0 ? undefined : `only the node’s own machine can capture ${files.join(' and ')}`;
+  return files.length === 0 ? undefined : `only the node’s own machine can back up ${files.join(' and ')}`;
 }
 
 const TUNNEL = 'run ledgerhold on the node’s own machine, or put TLS in front of its JSON-RPC.';

@@ -32,13 +32,13 @@ export const multichain: Protocol = {
     maxAgeDays: 3650,
     maxAgeReason: 'our own policy: private keys do not expire, and the chain itself comes back from the peers',
     loses: [
-      'addresses that were created after the capture, and whatever belongs to them',
+      'addresses that were created after the backup, and whatever belongs to them',
       'off-chain items of streams that no peer holds any more',
       'transactions that the old node had sent, and that no peer had received',
       'runtime parameters: the stored document has them, for you to write into multichain.conf',
     ],
     returns: [
-      'blocks and confirmed transactions, those since the capture too: the peers have them, and the new node reads them again for every address',
+      'blocks and confirmed transactions, those since the backup too: the peers have them, and the new node reads them again for every address',
       'stream items on the chain; and off-chain ones, as long as a peer that has subscribed to their stream has them',
     ],
     identityNote: (identity) =>

@@ -23,7 +23,7 @@ export const MultiChainNode = defineSetNodeSchema(
       .regex(/^\//, { error: 'write an absolute path: the node reads a relative one from another folder' })
       .optional()
       .describe(
-        'Where the node temporarily writes its wallet files, so that they are captured too; best in memory, such as /dev/shm',
+        'Where the node temporarily writes its wallet files, so that they are backed up too; best in memory, such as /dev/shm',
       ),
     ...gateFields,
     ...stateFields,

@@ -26,7 +26,7 @@ const Identities = z
       .min(1)
       .max(300)
       .optional()
-      .describe('Where you keep them, such as the ids of their keys in KMS. Then they are not captured'),
+      .describe('Where you keep them, such as the ids of their keys in KMS. Then they are not backed up'),
   })
   .refine(createRequiredUnlessKeptElsewhereCheck('url'), { error: 'is missing', path: ['url'], ...whenObject })
   .refine(createRequiredUnlessKeptElsewhereCheck('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
@@ -39,7 +39,7 @@ const participantId = z
   .regex(/^PAR::.+::1220[0-9a-f]{64}$/, { error: 'write the full id, PAR::name::1220 and 64 hexadecimal digits' });
 
 export const SpliceNode = defineSetNodeSchema('splice', {
-  participant: participantId.optional().describe('Registered id. Default: from the first successful capture'),
+  participant: participantId.optional().describe('Registered id. Default: from the first successful backup'),
   identities: Identities,
   scan: ServiceUrl.optional(),
 });

@@ -37,10 +37,10 @@ export const splice: Protocol = {
     maxAgeReason:
       'stated policy of Splice’s documentation: sequencers are pruned after 30 days, and a participant that is further ' +
       'behind cannot catch up (no API shows the real limit)',
-    loses: ['users and wallets onboarded after the capture', ...canton.restore.loses],
+    loses: ['users and wallets onboarded after the backup', ...canton.restore.loses],
     after: [
-      'Onboard the users again that were onboarded after the capture.',
-      'If there was a logical synchronizer upgrade since the capture, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.',
+      'Onboard the users again that were onboarded after the backup.',
+      'If there was a logical synchronizer upgrade since the backup, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.',
       ...canton.restore.after,
     ],
     buildStartSteps,

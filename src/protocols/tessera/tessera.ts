@@ -36,14 +36,14 @@ export const tessera: Protocol = {
     maxAgeDays: 365,
     maxAgeReason: 'our own policy: Tessera deletes nothing, but newer payloads can come only from the other parties',
     loses: [
-      'payloads that arrived after the capture: the other parties still have theirs',
-      'deletions since the capture: payloads that were deleted on purpose exist again',
+      'payloads that arrived after the backup: the other parties still have theirs',
+      'deletions since the backup: payloads that were deleted on purpose exist again',
       'Tessera’s keys, which are in its configuration or a key vault: without them no payload can be read',
     ],
     after: [
       'Put Tessera’s keys and configuration into place, and start it before the node, which needs it during the import.',
       'Set PRIVATE_CONFIG to its socket for the import of the chain. With PRIVATE_CONFIG=ignore there is no private state.',
-      'Delete again what was deleted on purpose since the capture.',
+      'Delete again what was deleted on purpose since the backup.',
       'For blocks after those that the backup covers, let Tessera get its payloads from the other parties (its recovery mode).',
     ],
   },

@@ -13,7 +13,7 @@ export async function requireAgreement(vault: Vault, attempt: Attempt): Promise<
   const agreement = await readAgreement(vault, attempt);
   if (agreement !== undefined) return agreement;
   throw new StaleFence(
-    `attempt ${attempt.fence} at slot ${attempt.slot} of ${attempt.node} has not agreed on an end`,
+    `attempt ${attempt.fence} of the backup for ${attempt.slot} of ${attempt.node} has no last block that the validators agreed on`,
     'Start the run again from its first state.',
   );
 }

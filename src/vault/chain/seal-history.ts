@@ -55,7 +55,7 @@ export async function sealNextChainManifest(
     return stored;
   }
   throw new HistoryMoved(
-    `manifest ${manifest.seq} of ${node} is from slot ${stored?.value.slot ?? 'none'}: another run was faster`,
+    `manifest ${manifest.seq} of ${node} is from the backup for ${stored?.value.slot ?? 'none'}: another run was faster`,
     'Run again: the run continues from there.',
   );
 }
@@ -69,7 +69,7 @@ function assertRecordsReachAgreedEnd({ base, evidence }: ChainAgreement, records
   const last = records.at(-1)?.value.end ?? base;
   if (last?.number === evidence.end.number && last.hash === evidence.end.hash) return;
   throw new HistoryDamaged(
-    `the records of this slot lead to block ${last?.number ?? 'none'}, but the agreed end is block ${evidence.end.number}`,
+    `the records of this run lead to block ${last?.number ?? 'none'}, but the agreed end is block ${evidence.end.number}`,
     'Run again: complete files are kept, and the rest is exported.',
   );
 }
@@ -80,6 +80,9 @@ async function assertFilesExistWithRecordedSize(records: Records, vault: Vault):
     const stored = await vault.stat(key);
     if (stored?.size === value.file.size) continue;
     const what = stored === undefined ? 'is missing' : `has ${stored.size} bytes, not ${value.file.size}`;
-    throw new HistoryDamaged(`${key} ${what}`, 'Find out who else writes to this vault, then run with another slot.');
+    throw new HistoryDamaged(
+      `${key} ${what}`,
+      'Find out who else writes to this vault, then run the backup again, without --slot or with another one.',
+    );
   }
 }

@@ -126,7 +126,7 @@ export function assertCitesPrevious(
   newer: Document<MemberDocument>,
 ): void {
   if (newer.value.previous === (older?.sha256 ?? null)) return;
-  throw createDocumentError(`${newer.key} does not cite the document before it`);
+  throw createDocumentError(`${newer.key} does not refer to the document before it`);
 }
 
 export const createMissingDocumentError = (key: string): NotADocument =>

@@ -51,7 +51,7 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
       const cited = seq + n === 1 ? null : before?.sha256;
       if (document !== undefined && cited !== undefined && document.value.previous !== cited)
         findings.push(
-          createViolation('LINK_BROKEN', document.key, `${document.key} does not cite the document before it`),
+          createViolation('LINK_BROKEN', document.key, `${document.key} does not refer to the document before it`),
         );
       const foreign = document === undefined ? undefined : checkMemberSeqAndNetwork(context, member, seq + n, document);
       if (foreign !== undefined) findings.push(foreign);

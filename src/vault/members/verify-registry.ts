@@ -62,7 +62,7 @@ function verifyRegistryVersion(
     findings.push(createViolation('DOCUMENT_DAMAGED', key, `${key} was edited`));
   if (before === undefined) return findings;
   if (value.previous !== (before?.sha256 ?? null)) {
-    findings.push(createViolation('LINK_BROKEN', key, `${key} does not cite the version before it`));
+    findings.push(createViolation('LINK_BROKEN', key, `${key} does not refer to the version before it`));
   }
   const was = { destination: before?.value.destination ?? null, since: before?.value.since ?? 0 };
   const now = { destination: value.destination, since: value.since };

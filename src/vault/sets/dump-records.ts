@@ -22,7 +22,7 @@ export async function writeHeartbeat(
   };
   if ((await putDocumentIfAbsent(vault, getHeartbeatKey(dump, dump.component, heartbeatNumber), heartbeat)).won) return;
   throw new DumpTaskRivalled(
-    `another task is dumping ${dump.component} of ${dump.node}, attempt ${dump.fence} at slot ${dump.slot}, or has done so`,
+    `another task is dumping ${dump.component} of ${dump.node}, attempt ${dump.fence} of the backup for ${dump.slot}, or has done so`,
     'Do nothing for this task. If its run has failed, run the whole backup again.',
   );
 }

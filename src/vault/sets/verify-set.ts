@@ -89,7 +89,7 @@ function verifySharedSnapshots(plan: WavePlan, receipts: Receipts): Finding[] {
     const { owner, missed } = findSharedSnapshot(component, plan, sources);
     if (owner === parseComponentFromReferenceKey(snapshot.key) && missed.length === 0) return [];
     const why = missed.length === 0 ? 'is not that of its source' : `did not wait for ${missed.join(', ')}`;
-    return [createViolation('ORDER_VIOLATED', component, `${component} cites ${snapshot.key}, which ${why}`)];
+    return [createViolation('ORDER_VIOLATED', component, `${component} refers to ${snapshot.key}, which ${why}`)];
   });
 }
 
@@ -162,7 +162,7 @@ function checkCitedArtifacts(
     const brief = stored.map(({ key, size, sha256 }) => ({ key, size, sha256 }));
     if (stored.length > 0 && Buffer.compare(toCanonicalBytes(brief), toCanonicalBytes(artifacts)) !== 0) {
       findings.push(
-        createViolation('ARTIFACTS_DIFFER', component, `manifest and receipt of ${component} cite different artifacts`),
+        createViolation('ARTIFACTS_DIFFER', component, `manifest and receipt of ${component} name different files`),
       );
     }
     for (const { key } of artifacts) {

@@ -22,7 +22,7 @@ export function verifyReceiptRolesOwnersAndSizes({ artifacts, receipts }: SetVer
     const isOwn = key.slice(key.lastIndexOf('/') + 1).startsWith(`${component}.`);
     if (!isOwn && !artifacts.some((other) => isSharedSnapshot(artifact, other))) {
       findings.push(
-        createViolation('ARTIFACT_FOREIGN', key, `${key} is not an artifact of ${component}, whose receipt cites it`),
+        createViolation('ARTIFACT_FOREIGN', key, `${key} is not a file of ${component}, although its receipt names it`),
       );
     }
     // For a chunk list, the plain size is the total of its chunks.

@@ -98,5 +98,5 @@ function verifyRecordLocationAndLink(
   }
   const cited = expected.n === 1 ? null : before?.sha256;
   if (value.previous === undefined || cited === undefined || value.previous === cited) return [];
-  return [createViolation('LINK_BROKEN', key, `${key} does not cite the version before it`)];
+  return [createViolation('LINK_BROKEN', key, `${key} does not refer to the version before it`)];
 }

@@ -1,22 +1,8 @@
-const UNITS = [
-  [86_400, 'd'],
-  [3600, 'h'],
-  [60, 'min'],
-  [1, 's'],
-] as const;
+import { formatSeconds } from '../../core/time/format-seconds.ts';
 
-/** `320 ms`, `1.4 s`, `3 min 20 s`, `2 d 4 h`: at most the two largest units. */
-export function formatDuration(seconds: number): string {
-  if (seconds > 0 && seconds < 0.9995) return `${Math.max(1, Math.round(seconds * 1000))} ms`;
-  if (seconds < 10) return `${Number(Math.max(0, seconds).toFixed(1))} s`;
-  const total = Math.round(seconds);
-  const first = UNITS.findIndex(([size]) => total >= size);
-  return UNITS.slice(first, first + 2)
-    .map(([size, unit], n) => [Math.floor((n === 0 ? total : total % (UNITS[first]?.[0] ?? 1)) / size), unit] as const)
-    .filter(([count]) => count > 0)
-    .map(([count, unit]) => `${count} ${unit}`)
-    .join(' ');
-}
+/** Like `formatSeconds`, with tenths below ten seconds: `1.4 s`. */
+export const formatDuration = (seconds: number): string =>
+  seconds >= 0.9995 && seconds < 10 ? `${Number(seconds.toFixed(1))} s` : formatSeconds(seconds);
 
 /** Like `formatDuration`, but seconds count only in the first minute, so that the page stays still. */
 export const formatAge = (seconds: number): string =>

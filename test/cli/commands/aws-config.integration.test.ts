@@ -19,7 +19,7 @@ test('`plan` exits with 2 for a node whose backups would fail, and with 0 for th
   const components = { participant: { rds: 'b' }, mediator: { postgres: { url: 'postgres://u@db.invalid/m' } } };
   const aws = { account: '111111111111', region: 'eu-central-1' };
   writeConfig({ network: 'acme', aws, nodes: [inRds, { ...inRds, name: 'bad', components }] });
-  expect(await run('plan')).toMatchObject({ exit: 2, stdout: expect.stringMatching(/no Lambda can capture mediator/) });
+  expect(await run('plan')).toMatchObject({ exit: 2, stdout: expect.stringMatching(/no Lambda can back up mediator/) });
   expect((await run('plan', '--json')).stdout).toMatch(/"subject":"bad","severity":"fail"/);
   expect(await run('plan', '--node', 'good')).toMatchObject({ exit: 0 });
 });

@@ -209,6 +209,6 @@ describe('doctor', () => {
     expect(await texts()).not.toContain('lies beside');
     await writeFile(join(cwd, 'my-key.txt'), '# created: today\nAGE-SECRET-KEY-1QQQQ\n');
     await chmod(join(cwd, 'my-key.txt'), 0o600);
-    expect(await texts()).toContain('my-key.txt, an age identity, is beside the backup');
+    expect(await texts()).toContain('my-key.txt, a decryption key, is stored next to the backups');
   });
 });

@@ -30,7 +30,7 @@ test('an operator writes a report, and an auditor verifies it with only the publ
   const key = ['--public-key', '../public-key.pem'];
   expect(await audit(...key)).toMatchObject({
     exit: 0,
-    stdout: expect.stringMatching(/genuine[^]*It says: .*not met/),
+    stdout: expect.stringMatching(/genuine[^]*It says: Not all requirements are met/),
   });
   expect((await audit('--public-key', report.signer?.fingerprint ?? '')).exit).toBe(0);
   expect(await audit()).toMatchObject({

@@ -42,7 +42,7 @@ async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (regi
 test('serve delivers each new backup, reports suspended members, and still serves the others', async () => {
   const served = await fixture.cli('serve', '--once');
   expect(served.json()).toMatchObject({ code: 'SERVED' });
-  expect(served.stderr).toMatch(/bank-b: \d+ objects delivered/);
+  expect(served.stderr).toMatch(/bank-b: \d+ files delivered/);
   expect(await members()).toMatchObject([{ progress: 1 }, { progress: 1 }]);
 
   await rename(join(fixture.cwd, 'bank-b'), join(fixture.cwd, 'away'));
@@ -90,7 +90,7 @@ test('a damaged receipt is reported for its member, and the others are still che
   expect(stderr).toMatch(/bank-a: MEMBER_SUSPENDED raised: .*deliveries\/bank-a/);
   expect(stderr).toContain('bank-c: MEMBER_SUSPENDED raised: ');
   expect(stderr).not.toContain('bank-b: MEMBER_SUSPENDED');
-  expect(stderr).toMatch(/bank-b: \d+ objects read back/);
+  expect(stderr).toMatch(/bank-b: \d+ files of its copy read back/);
   expect(await members()).toMatchObject([
     { member: 'bank-b', check: { at: now.toISOString() } },
     { member: 'bank-c', state: 'suspended' },

@@ -55,7 +55,7 @@ describe('problems that would keep the first alarm from arriving', () => {
     expect(stdout).toContain('notify.command: there is no program ./tell-us');
     expect(exit).not.toBe(0);
     await writeFile(join(cwd, 'tell-us'), '', { mode: 0o755 });
-    const mended = await runCli(['doctor'], { cwd, env: { WEBHOOK_SECRET: 'shared' } });
+    const mended = await runCli(['doctor', '--verbose'], { cwd, env: { WEBHOOK_SECRET: 'shared' } });
     expect(mended.stdout).toMatch(/^ok +alarms +configured: command, webhook\. Nothing was sent/m);
   });
 });

@@ -24,8 +24,8 @@ test('each leftover of a restore gets one line, with the command that removes it
       { ...left, database: 'two', removable: false, when: 'later', bytes: null },
     ]),
   ).toEqual([
-    ['left over', 'one, 2.0 kB, may go at any time: rm-it'],
-    ['left over', 'two, may go later'],
+    ['old database', 'one, 2.0 kB, can be removed at any time: rm-it'],
+    ['old database', 'two, can be removed later'],
   ]);
 });
 

@@ -13,6 +13,6 @@ test('`show` prints each fact once, from the receipt or else from the manifest',
   };
   const end = { value: { startedAt: at, endedAt: at, artifacts: [], versions: { pg_dump: '16.1' }, notes: {} } };
   const set = { manifest: { value, sha256: '' }, receipts: new Map([['app', { end }]]) } as unknown as SetDetails;
-  const lines = formatSetDetails(set, new Date(at)).filter((line) => line.includes('pg_dump'));
+  const lines = formatSetDetails(set, new Date(at), true).filter((line) => line.includes('pg_dump'));
   expect(lines.map((line) => line.split(/ +/).join(' '))).toEqual(['ledger.pg_dump 17.2', ' pg_dump 16.1']);
 });

@@ -112,7 +112,7 @@ describe('retention', () => {
   });
 
   test('retention keeps backups dated in the future, since the clock may be wrong', () => {
-    expect(decide([sealed(1, 9000), sealed(2, 0)], { keepLast: 1 }).reasons(1)).toEqual(['sealed in the future']);
+    expect(decide([sealed(1, 9000), sealed(2, 0)], { keepLast: 1 }).reasons(1)).toEqual(['dated in the future']);
   });
 });
 

@@ -43,7 +43,7 @@ describe('ordering components into stages', () => {
     const plan = sortIntoWaves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
     expect(plan.waves).toEqual([['wallet', 'scan'], ['participant']]);
     expect(plan.reasons['participant']).toBe('after wallet, scan: apps read from it');
-    expect(plan.reasons['scan']).toBe('nothing has to be captured before it');
+    expect(plan.reasons['scan']).toBe('nothing has to be backed up before it');
   });
 
   test('a cycle in the backup order is reported with its full path', () => {

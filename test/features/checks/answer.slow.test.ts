@@ -73,7 +73,7 @@ test('`plan`, `doctor` and `status` go by a chain’s schedule in the vault', as
   await site.setNodes(node.replace('enabled: true', 'enabled: false'));
   await site.run('nodes', 'set', 'consortium', '--enable', '--times-a-day', '1');
   expect((await planBackups(await site.load())).chains).toMatchObject([{ everySeconds: 86_400 }]);
-  expect((await site.cli('doctor')).stdout).toContain('the validators agree');
+  expect((await site.cli('doctor', '--verbose')).stdout).toContain('the validators agree');
   expect(await ask()).toMatchObject({ exit: 0, maxLossSeconds: 1.5 * 86_400 });
 });
 

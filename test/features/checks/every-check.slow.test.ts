@@ -60,7 +60,7 @@ async function expectInStatus(site: Site, row: Row): Promise<string> {
   const alarming = assessment.findings.flatMap((each) => (each.alarm === undefined ? [] : [each.id]));
   expect(new Set(alarming)).toEqual(new Set(alarm === undefined ? [] : [id, ...follows]));
   expect(checked.exit).toBe(needsPerson(row) ? 1 : 0);
-  const { exit, stdout, stderr } = await site.cli('status');
+  const { exit, stdout, stderr } = await site.cli('status', '--verbose');
   expect(exit).toBe(0);
   expect(`${stdout}${stderr}`.replace(/\s+/g, ' ')).toMatch(needs === 'probe' ? /not checked: this machine/ : message);
   return checked.stdout + stdout + stderr;

@@ -32,7 +32,23 @@ describe('recorded results of commands', () => {
     await site.run('restore', 'test', '--identity', 'key.txt');
     const good = { state: 'good' };
     expect(await readStatus(site)).toMatchObject({ exit: 0, read: good, restoreTested: good, keyConfirmed: good });
-    expect((await site.cli('status')).stdout).toMatch(/read .* ago · restore tested .* \(users\/1\) · key confirmed/);
+    expect((await site.cli('status', '--verbose')).stdout).toMatch(
+      /read .* ago · restore tested .* \(users\/1\) · key confirmed/,
+    );
+  });
+
+  test('`status` and `doctor` print what is wrong, and what is fine only with --verbose', async () => {
+    await using site = await openSite();
+    await site.backUpUsers();
+    expect((await site.cli('status')).stdout).toMatch(/^warn +users: .*restore never tested/m);
+    await site.run('restore', 'test');
+    const lines = (await site.cli('status')).stdout.trimEnd().split('\n');
+    expect(lines.slice(0, 2)).toEqual(['users can be restored.', expect.stringMatching(/yes, from users\/1; .* lost/)]);
+    expect(lines.length).toBeLessThanOrEqual(5);
+    const { stdout } = await site.cli('doctor');
+    expect(stdout).toMatch(/^Healthy: .*\d+ checks passed/);
+    expect(stdout).not.toMatch(/^ok /m);
+    expect((await site.cli('doctor', '--verbose')).stdout).toMatch(/^ok +vault /m);
   });
 
   test('a damaged backup is not chosen until its file is repaired', async () => {

@@ -25,7 +25,7 @@ test('before a deployment, a config without anything on AWS is valid, with a war
   const report = await runPreDeployChecks(await folder.load([SET_NODE]));
   expect(toDoctorJson(report).findings).toMatchObject([
     { check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' },
-    { check: 'aws-config', level: 'warn', text: expect.stringContaining('no Lambda can capture') },
+    { check: 'aws-config', level: 'warn', text: expect.stringContaining('no Lambda can back up') },
     { check: 'aws-config', level: 'warn', text: expect.stringContaining('notifies nobody') },
   ]);
 });

@@ -610,7 +610,7 @@ describeWithPostgres('restore apply', () => {
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
       name: 'PlanOutdated',
       kind: 'refused',
-      message: expect.stringContaining('backup validator-1/2 was sealed after it'),
+      message: expect.stringContaining('backup validator-1/2 was taken after it'),
     });
     const head = join(fixture.folder, 'vault/sets/validator-1/manifests/00000002.json');
     await chmod(head, 0o600);

@@ -28,7 +28,7 @@ test('a dry run of prune changes nothing, and lists what the real run then remov
   const before = await listKeys();
   const dry = await pruneBackups(ctx, { dryRun: true });
   expect(await listKeys()).toEqual(before);
-  expect(formatPruneResult(dry).join('\n')).toMatch(/2 backups would expire[^]*toy-1\/3 +kept: one of the last 1/);
+  expect(formatPruneResult(dry).join('\n')).toMatch(/would remove 2 backups[^]*toy-1\/3 +kept: one of the last 1/);
   const real = await pruneBackups(ctx, {});
   expect(real.nodes).toMatchObject([{ expired: ['toy-1/1', 'toy-1/2'] }, { node: 'consortium', skipped: 'chain' }]);
   expect(real.nodes).toMatchObject([...dry.nodes]);

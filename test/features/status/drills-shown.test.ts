@@ -42,7 +42,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
     inProgress: undefined,
     leftDatabases: { answer: [] },
   };
-  const rows = formatNodeStatus(node, now).filter((line) => /^ +(restore|later) test /.test(line));
+  const rows = formatNodeStatus(node, now, true).filter((line) => /^ +(restore|later) test /.test(line));
   return { rows: rows.map((row) => row.trim().replaceAll(/ +/g, ' ')), json: toNodeStatusJson(node) };
 }
 

@@ -32,7 +32,7 @@ test('a user without CONNECT is shown the statement that grants it', () => {
 
 test.each([
   ['compression method lz4 not supported', 'built with lz4'],
-  ['syntax error at or near ")"', 'of the version that the database was captured from'],
+  ['syntax error at or near ")"', 'of the version that the database was backed up from'],
   ['permission denied for language c', 'Restore as a superuser'],
 ])('an object refused with %s gets a remedy that fits the cause', (why, remedy) => {
   expect(new ObjectRefused('TABLE a', why, 'CREATE TABLE a ();', false).remedy).toContain(remedy);

@@ -75,9 +75,9 @@ afterAll(async () => {
 describe('the users of a participant', () => {
   test('a participant’s users are checked, backed up, verified and restore-tested', async () => {
     expect(await json('plan')).toMatchObject({ code: 'PLANNED' });
-    const { stdout } = await cli('doctor');
+    const { stdout } = await cli('doctor', '--verbose');
     expect(stdout).toContain(`bank-users: users of ${participant.state.id}`);
-    expect(stdout).toContain('users of the identity providers partner are not captured');
+    expect(stdout).toContain('users of the identity providers partner are not backed up');
     expect(sealed).toMatchObject({ code: 'SEALED', verdict: 'proven' });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
@@ -126,7 +126,7 @@ describe('a participant restored to a time before its users were created', () =>
     );
     expect(stdout).toContain(`  - party ${external}: its keys are elsewhere`);
     expect(stdout).toContain('  - package 1234: upload the DAR that has it\n');
-    expect(stdout).toContain('  - user mallory is there, and was not at the capture\n');
+    expect(stdout).toContain('  - user mallory is there, and was not at the backup\n');
     expect(fresh.calls.filter((call) => call.startsWith('POST'))).toEqual([]);
   });
 

@@ -311,8 +311,8 @@ describe('restoring a wallet’s keys', () => {
     network.chain.height = 41;
     await using node = await startNode({ chain: network.chain, password });
     expect(await putBack(node, bytes)).toMatchObject({
-      chain: 'at block 41, 1 after the capture',
-      balances: `of 1 address other than at the capture (block 40), such as ${address}`,
+      chain: 'at block 41, 1 after the backup',
+      balances: `of 1 address other than at the backup (block 40), such as ${address}`,
     });
     expect(node.answer('getaddressbalances', address)).toEqual(balance);
   });

@@ -90,7 +90,7 @@ describe('a running MultiChain node', () => {
     const [extra] = makeNetwork(1).keys;
     if (extra === undefined) throw new Error('no key');
     master.put({ address: extra.address, label: '' });
-    const { stdout } = await cli('doctor');
+    const { stdout } = await cli('doctor', '--verbose');
     expect(stdout).toContain('master: addresses that the newest backup, master/1, does not have: 1');
     expect(stdout).toContain('master: 3 watch-only addresses: keys elsewhere, not protected');
     (master.wallet as Map<string, unknown>).delete(extra.address);
@@ -118,7 +118,7 @@ describe('a running MultiChain node', () => {
     if (multisig === undefined) throw new Error('no multisig');
     master.put({ address: watched.address, isLost: true });
     const addresses = await json('backup', '--slot', 'unwatched');
-    const { stdout } = await cli('doctor');
+    const { stdout } = await cli('doctor', '--verbose');
     master.answer('importaddress', watched.address, 'customers');
     master.put({ address: multisig.address, label: '' });
     const scripts = await json('backup', '--slot', 'unscripted');
@@ -147,7 +147,7 @@ describe('a lost MultiChain node', () => {
       plan: { components: [{ component: 'keys', target: { kind: 'node', at: fresh.origin } }, {}, {}] },
     });
     const { plan: planned } = plan as { plan: { returns: string[]; components: { notes?: string[] }[] } };
-    expect(planned.returns.join()).toContain('confirmed transactions, those since the capture too');
+    expect(planned.returns.join()).toContain('confirmed transactions, those since the backup too');
     expect(planned.components[0]?.notes).toEqual([expect.stringContaining(`as ${own[0]?.address}`)]);
     const apply = ['restore', 'apply', 'plan.json', ...into];
     expect(await json(...apply, '--dry-run')).toMatchObject({ code: 'PREVIEWED' });
@@ -160,7 +160,7 @@ describe('a lost MultiChain node', () => {
       components: [{ result: { keys: `${own.length} imported, 0 already there`, subscriptions: '3 added' } }],
     });
     expect(holdings(fresh)).toEqual(holdings(master));
-    expect(JSON.stringify(restored)).toContain('as at the capture (block 40)');
+    expect(JSON.stringify(restored)).toContain('as at the backup (block 40)');
 
     const again = await json(...apply, '--fenced');
     expect(again).toMatchObject({ components: [{ result: { keys: `0 imported, ${own.length} already there` } }] });

@@ -179,7 +179,7 @@ nodes:
   });
 
   test('`doctor` checks a standby, and says which node may send transactions', async () => {
-    const doctor = async () => (await cli('doctor')).stdout;
+    const doctor = async () => (await cli('doctor', '--verbose')).stdout;
     expect(await doctor()).toContain('master and the standby of master are both unpaused');
     standby.answer('pause', 'mining');
     const result = await doctor();

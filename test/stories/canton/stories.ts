@@ -135,7 +135,7 @@ export function defineStories(openDriver: OpenDriver): void {
 
   story('one round of `serve` on a busy network gives backups that fit together', async () => {
     const log = await underLoad(runOk('ledgerhold serve --once'));
-    expect(log).not.toMatch(/sync: mediator started.*participant ended/s);
+    expect(log).not.toMatch(/sync: backup of mediator started.*participant ended/s);
     await runOk('ledgerhold restore plan --lost sync --lost bank --lost shop --out network');
   });
 

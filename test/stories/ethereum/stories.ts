@@ -113,7 +113,7 @@ const freezeNode =
       exit: 4,
       stdout: expect.stringMatching(new RegExp(`ConsensusStalled.*${name}`)),
     });
-    expect((await operator.run('status')).stdout).toContain(name);
+    expect((await operator.run('status', '--verbose')).stdout).toContain(name);
 
     await frozen.stop();
     await frozen.start();

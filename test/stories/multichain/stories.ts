@@ -247,12 +247,14 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
   'off-chain items that only the master has are named before and after the loss': async (lab) => {
     const master = await lab.startMaster();
     await lab.configure(master);
-    expect((await lab.ledgerhold('doctor')).stdout).toContain('master has no peer');
+    expect((await lab.ledgerhold('doctor', '--verbose')).stdout).toContain('master has no peer');
     const replica = await lab.join(master);
     await lab.send(master, 'publish', 'orders', 'first', 'cafe', 'offchain');
     await lab.pay(master, 45);
     await lab.configure(master, { peers: [await lab.describe(replica)] });
-    expect((await lab.ledgerhold('doctor')).stdout).toContain('no node of the config subscribes to: in orders');
+    expect((await lab.ledgerhold('doctor', '--verbose')).stdout).toContain(
+      'no node of the config subscribes to: in orders',
+    );
     expect(await lab.backUp()).toMatchObject(SEALED);
 
     await lab.catchUp(replica, master);

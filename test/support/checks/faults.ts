@@ -443,7 +443,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'canton-users': {
     cause: afterUsers((_, { api }) => api.state.providers.set('partner', { identityProviderId: 'partner' })),
-    message: /partner are not captured/,
+    message: /partner are not backed up/,
   },
   chains: {
     cause: async (site) => {

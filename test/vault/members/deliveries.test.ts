@@ -98,7 +98,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
       await storeSignerPublicKey(vault, signer);
       await signAgain(receipt(2), json(receipt(2)), signer);
     },
-    'deliveries/bank-a/00000003.json does not cite the document before it',
+    'deliveries/bank-a/00000003.json does not refer to the document before it',
   ],
   [
     'behind one that is missing',
@@ -151,7 +151,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     const { vault, member, json, signAgain } = await fixture();
     await signAgain(receipt(1), { ...json(receipt(1)), previous: 'a'.repeat(64) });
     for (const n of [2, 3]) vault.objects.delete(receipt(n));
-    const named = expect.stringContaining(`${receipt(1)} does not cite`);
+    const named = expect.stringContaining(`${receipt(1)} does not refer to`);
     await expect(readDeliveredState(vault, await member())).rejects.toMatchObject({ message: named });
   });
 

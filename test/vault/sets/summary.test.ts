@@ -174,7 +174,7 @@ describe('after retention has written a summary', () => {
     const vault = small.copy();
     const before = await readManifest(vault, node, 37);
     vault.overwrite(getManifestKey(node, 37), toCanonicalBytes({ ...before?.value, spreadSeconds: 1 }));
-    await expect(choose(vault, 'node-1/38')).rejects.toThrow('does not cite the manifest before it');
+    await expect(choose(vault, 'node-1/38')).rejects.toThrow('does not refer to the manifest before it');
   });
 
   test('a restore refuses a second backup for the scheduled time of an expired one', async () => {

@@ -17,7 +17,7 @@ const EXITS = {
 } as const;
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.option('--member <id>', 'only this member; default: all that are backup targets').action(act(runDeliver));
+  command.option('--member <id>', 'only this member; default: all that receive deliveries').action(act(runDeliver));
 }
 
 export async function runDeliver(cli: CliContext, request: DeliverRequest): Promise<CommandResult> {

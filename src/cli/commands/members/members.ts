@@ -60,7 +60,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act(runAddMember));
   command
     .command('check')
-    .description('test destinations: write a canary, and try to overwrite and delete it, which must be refused')
+    .description('test destinations: write a test file, and try to overwrite and delete it, which must be refused')
     .argument('[id]', 'default: all registered members')
     .action(act(runCheckMemberDestinations));
   const set = command
@@ -118,7 +118,7 @@ function parseChainNameList(text: string): readonly string[] {
 async function runListMembers(cli: CliContext): Promise<CommandResult> {
   const list = await listMembers(await loadContext(cli));
   const exit = list.status === 'DAMAGED' ? 1 : 0;
-  const text = formatMemberList(list, cli.clock.now());
+  const text = formatMemberList(list, cli.clock.now(), cli.flags.verbose === true);
   return { exit, code: list.status, data: json.toMemberListJson(list), schema: json.MemberListJson, text };
 }
 

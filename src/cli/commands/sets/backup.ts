@@ -7,7 +7,7 @@ import { parseSlot } from '../../../features/shared/nodes.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import type { ExitCode } from '../../exit-codes.ts';
-import { formatNodeBackup, formatSetBackupDetails } from '../../render/sets/backup.ts';
+import { formatNodeBackup, formatNodeBackupDetails } from '../../render/sets/backup.ts';
 import { createCaptureProgress } from '../../render/sets/capture-progress.ts';
 
 interface Options {
@@ -24,7 +24,7 @@ export const BACKUP_EXITS: Readonly<Record<SetBackupStatus, ExitCode>> = {
   SEALED_INCOMPLETE: 4,
 };
 
-const RETENTION_HINT = 'Nothing was removed: `ledgerhold prune` and `serve` apply retention.';
+const RETENTION_HINT = 'Old backups are removed by `ledgerhold prune` or `serve`, not by this command.';
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -44,6 +44,7 @@ export async function runBackupCommand(
   options: Options,
   overrides: Pick<CaptureOptions, 'dumper'> = {},
 ): Promise<CommandResult> {
+  const startedAt = performance.now();
   const ctx = await loadContext(cli);
   const result = await backUpNode(ctx, {
     node: options.node,
@@ -57,7 +58,10 @@ export async function runBackupCommand(
     code: result.status,
     data: toNodeBackupJson(result),
     schema: NodeBackupJson,
-    text: [...formatNodeBackup(result), ...(hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : [])],
-    details: result.kind === 'set' ? formatSetBackupDetails(result.set) : [],
+    text: [
+      ...formatNodeBackup(result, performance.now() - startedAt),
+      ...(hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : []),
+    ],
+    details: formatNodeBackupDetails(result),
   };
 }

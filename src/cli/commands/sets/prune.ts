@@ -9,8 +9,8 @@ import { formatPruneResult } from '../../render/sets/prune.ts';
 export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
-    .option('--dry-run', 'show what would expire and why the rest is kept; remove nothing')
-    .option('--damaged', 'also expire damaged backups that are older than a whole one')
+    .option('--dry-run', 'only show what would be removed, and why the rest is kept')
+    .option('--damaged', 'also remove damaged backups that are older than an intact one')
     .action(act<PruneRequest>(runPrune));
 }
 
@@ -25,6 +25,6 @@ async function runPrune(cli: CliContext, request: PruneRequest): Promise<Command
     code: mainError === undefined ? successCode : toFailureJson(mainError).code,
     data: toPruneJson(result, mainError),
     schema: PruneJson,
-    text: formatPruneResult(result),
+    text: formatPruneResult(result, cli.flags.verbose),
   };
 }

@@ -48,6 +48,6 @@ async function runShowSet(
     code: 'SET',
     data: toSetDetailsJson(details),
     schema: SetDetailsJson,
-    text: formatSetDetails(details, cli.clock.now()),
+    text: formatSetDetails(details, cli.clock.now(), cli.flags.verbose === true),
   };
 }

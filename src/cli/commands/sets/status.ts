@@ -53,7 +53,7 @@ async function openNetworkStatus(cli: CliContext, options: Options): Promise<Sta
       code: status,
       data: toStatusJson(result),
       schema: StatusJson,
-      text: formatNetworkStatus(result),
+      text: formatNetworkStatus(result, cli.flags.verbose === true),
     };
   };
 }

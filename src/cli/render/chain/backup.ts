@@ -14,30 +14,33 @@ export function formatBackupHeading({ outcome, manifest }: ChainBackup | SetBack
     : `Nothing to do: the backup for ${slot} exists already, as ${node}/${seq}`;
 }
 
-export function formatChainBackup(backup: ChainBackup): string[] {
-  const { manifest, files, historyFiles, left } = backup;
+export function formatChainBackup(backup: ChainBackup, duration: string): string[] {
+  const { manifest, files, left } = backup;
   const { head, orphaned } = manifest.value;
   const agreed = files[0]?.evidence.answers.filter(({ outcome }) => outcome === 'agrees');
-  const kept = orphaned.length === 1 ? 'it is kept' : 'they are kept';
+  const agreement = agreed === undefined ? '' : `, agreed by ${agreed.map(({ validator }) => validator).join(', ')}`;
+  const replaced = formatCount(orphaned.length, 'older file has', 'older files have');
   return [
-    formatBackupHeading(backup, `stored in ${backup.vault.url}`),
-    ...formatTable([
-      ['  exported', formatExportedFilesSummary(backup)],
-      ...(agreed === undefined ? [] : [['  agreed by', agreed.map(({ validator }) => validator).join(', ')]]),
-      ...(orphaned.length === 0 ? [] : [['  left', `${formatCount(orphaned.length, 'file')} left the chain; ${kept}`]]),
-      ['  history', `${formatCount(historyFiles, 'file')}, blocks 0 to ${head?.number ?? 'none'}`],
-      ...(head === null ? [] : [['  head', head.hash]]),
-      ['  manifest', manifest.sha256],
-    ]),
+    formatBackupHeading(backup, formatExportedFiles(backup, duration)),
+    head === null ? 'The vault has no block yet.' : `The vault has blocks 0 to ${head.number}${agreement}.`,
+    ...(orphaned.length === 0 ? [] : [`${replaced} blocks that the chain has replaced. Nothing was deleted.`]),
     left === 0
-      ? 'The node may be further: a block is exported once it is final and the validators agree on it.'
+      ? 'Newer blocks are backed up once they are final and the validators agree on them.'
       : formatRemainingBlocks(left, head?.number ?? 0),
   ];
 }
 
-function formatExportedFilesSummary({ files, backlog }: ChainBackup): string {
-  if (files.length > 0) return `${formatCount(files.length, 'file')}, ${formatTotalSize(files)}`;
-  return backlog === undefined ? 'nothing: the chain has not grown' : 'nothing: no new block is final';
+export const formatChainBackupDetails = ({ vault, manifest, historyFiles }: ChainBackup): string[] =>
+  formatTable([
+    ['  vault', vault.url],
+    ['  history', formatCount(historyFiles, 'file')],
+    ['  head', manifest.value.head?.hash ?? 'none'],
+    ['  manifest', manifest.sha256],
+  ]);
+
+function formatExportedFiles({ files, backlog }: ChainBackup, duration: string): string {
+  if (files.length > 0) return `${formatCount(files.length, 'file')}, ${formatTotalSize(files)} in ${duration}`;
+  return `nothing to export, ${backlog === undefined ? 'the chain has not grown' : 'no new block is final'}`;
 }
 
 /** Says how many blocks are left after a run hit its file limit. The count is undefined if the height is unknown. */

@@ -10,10 +10,9 @@ export function formatHistory(history: ChainHistory): string[] {
   const orphanedText = orphaned === 0 ? '' : `; ${orphaned} no longer part of the chain`;
   const head = history.head?.value.head;
   return [
-    `${node}, in ${vault}`,
+    `${node} has ${formatCount(files.length, 'file')} (${formatBytes(bytes)}) in ${vault}${orphanedText}`,
+    ...(head === null || head === undefined ? [] : [`The last block is ${head.number}, with the hash ${head.hash}`]),
     ...formatHistoryFiles(entries),
-    `${formatCount(files.length, 'file')}, ${formatBytes(bytes)}${orphanedText}`,
-    ...(head === null || head === undefined ? [] : [`ends with block ${head.number}, ${head.hash}`]),
   ];
 }
 
@@ -23,6 +22,6 @@ export const formatHistoryFiles = (entries: ChainHistory['entries']): string[] =
       `  ${value.file.name}`,
       formatCount(value.end.number - value.start.number + 1, 'block'),
       formatBytes(value.file.size),
-      canonical ? '' : 'no longer part of the chain',
+      ...(canonical ? [] : ['no longer part of the chain']),
     ]),
   );

@@ -10,14 +10,10 @@ export function formatChainPlan({ node, everySeconds, next }: ChainBackupPlan): 
     '',
     `${name}  chain, ${client}`,
     ...formatTable([
-      ['  agree', `the highest block where ${needed} ${who} have the same hash as the monitor`],
-      ...(confirmations === 0 ? [] : [['  wait', `${confirmations} blocks below the monitor’s height`]]),
-      [
-        '  export',
-        `from block ${next} on, each verified, in files of ${blocksPerFile} blocks at most (${compression})`,
-      ],
-      ['  sign', 'records, evidence and manifest, in a separate history'],
-      ['  every', `${every}: at most the blocks of the last ${every} and of one run are in no file (RPO)`],
+      ['  up to', `the newest block on which the monitor node agrees with ${needed} these validators: ${who}`],
+      ...(confirmations === 0 ? [] : [['  wait', `until a block is ${confirmations} blocks below the newest`]]),
+      ['  export', `and verify from block ${next} on, at most ${blocksPerFile} blocks in a file (${compression})`],
+      ['  every', `${every}, so a restore loses at most ${every} of blocks, plus the time that a backup takes`],
     ]),
   ];
 }

@@ -5,39 +5,44 @@ import { formatCount } from '../../../core/format-count.ts';
 import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
 import {
+  buildDrillRows,
   buildRecoveryRows,
   formatActiveRun,
-  formatDrill,
   formatFailedRun,
   formatOverdueSuffix,
   formatRowsThatHaveText,
   formatSchedule,
+  formatSummary,
 } from '../sets/status-rows.ts';
 
 const UNFINISHED = `more to come: the last run reached its limit of ${FILES_PER_RUN} files, and the next one continues`;
 
-export function formatChainStatus(chain: ChainStatus, now: Date): string[] {
-  const { last, files, bytes, orphaned, failed, drill, laterDrill } = chain;
+export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: boolean): string[] {
+  const { last, files, bytes, orphaned, failed } = chain;
   const head = last?.value.head ?? undefined;
-  const orphanedFiles = formatCount(orphaned, 'file is', 'files are');
+  const details = [
+    ...buildRecoveryRows(chain, now),
+    [
+      'last run',
+      `${last === undefined ? 'none yet' : formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(chain)}`,
+    ],
+    ['history', head && `blocks 0 to ${head.number}, ${formatCount(files, 'file')}, ${formatBytes(bytes)}`],
+    [
+      'replaced',
+      orphaned === 0 ? undefined : `${formatCount(orphaned, 'file is', 'files are')} no longer part of the chain`,
+    ],
+  ];
   return [
-    `${chain.node}  chain, ${formatSchedule(chain)}`,
+    isVerbose ? `${chain.node}  chain, ${formatSchedule(chain)}` : formatSummary(chain),
     ...formatRowsThatHaveText([
-      ...buildRecoveryRows(chain, now),
-      [
-        'last run',
-        `${last === undefined ? 'none yet' : formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(chain)}`,
-      ],
-      ['history', head && `blocks 0 to ${head.number}, ${formatCount(files, 'file')}, ${formatBytes(bytes)}`],
+      ...(isVerbose ? details : []),
       ['unfinished', chain.unfinished ? UNFINISHED : undefined],
-      ['RPO', formatRpoAndBacklog(chain)],
+      ['would lose', formatRpoAndBacklog(chain)],
       ...chain.replaced.map((each) => [
         'REPLACED',
         `${formatTimeAgo(each.at, now)}: ${describeReplacedFinalBlocks(each)}`,
       ]),
-      ['left', orphaned === 0 ? undefined : `${orphanedFiles} no longer part of the chain`],
-      ['restore test', drill && formatDrill(drill, now)],
-      ['later test', laterDrill && formatDrill(laterDrill, now)],
+      ...buildDrillRows(chain, now, isVerbose),
       ...chain.damaged.map(({ text }) => ['DAMAGED', text]),
       ...chain.running.map((lease) => ['running', formatActiveRun(lease, now)]),
       ['failed', failed && formatFailedRun(failed, now)],

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { TrackFiles } from '../../../features/verify/threads.ts';
@@ -8,12 +9,14 @@ export const createFileProgressTracker =
   (cli: CliContext): TrackFiles =>
   async (files) => {
     if (files.length > 1 && cli.flags.verbose !== true) return trackAsOneTask(cli, files.length);
-    const view = await cli.progress(files);
+    const label = (file: string) => `reading ${files.length === 1 ? basename(file) : file}`;
+    const view = await cli.progress(files.map(label));
     return {
-      onStart: (file) => view.begin(file),
-      onProgress: (file, progress) => view.update(file, progress),
-      onVerified: (file, { blocks, bytes }) => view.end(file, `${formatCount(blocks, 'block')}, ${formatBytes(bytes)}`),
-      onFailed: (file, problem) => view.fail(file, problem),
+      onStart: (file) => view.begin(label(file)),
+      onProgress: (file, progress) => view.update(label(file), progress),
+      onVerified: (file, { blocks, bytes }) =>
+        view.end(label(file), `${formatCount(blocks, 'block')}, ${formatBytes(bytes)}`),
+      onFailed: (file, problem) => view.fail(label(file), problem),
       close: () => view.close(),
     };
   };

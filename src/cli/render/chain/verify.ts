@@ -15,11 +15,10 @@ export function formatChainVerificationReport(result: ChainFilesResult): string[
   return [
     formatVerdict(result),
     ...files.flatMap(formatFileVerificationResult),
-    '',
     ...formatTable([
-      ['first', formatFirstBlock(files[0]?.first, expected.after)],
-      ['last', last === undefined ? 'unknown' : `${last.number}, ${last.hash}`],
-      ['hashed by', rules.join(', ') || 'nothing'],
+      ['first block', formatFirstBlock(files[0]?.first, expected.after)],
+      ['last block', last === undefined ? 'unknown' : `${last.number}, ${last.hash}`],
+      ['block hashes', rules.join(', ') || 'nothing'],
       ...(totals.unchecked === 0 ? [] : [['not checked', uncovered]]),
     ]),
     ...describeCommittedRanges(ranges),
@@ -40,7 +39,7 @@ const FILE_LABELS = { proven: 'verified', violated: 'damaged ', unknown: 'unknow
 
 function formatFileVerificationResult(verified: VerifiedChainFile): string[] {
   const { file, status, first, last, blocks, transactions, problems, moreProblems } = verified;
-  const range = first === undefined || last === undefined ? '' : `  ${first.number} to ${last.number}`;
+  const range = first === undefined || last === undefined ? '' : `  blocks ${first.number} to ${last.number}`;
   return [
     `${FILE_LABELS[status]}  ${file}${range}, ${formatBlockCount(blocks)}, ${formatCount(transactions, 'transaction')}`,
     ...problems.map((problem) => `          ${formatProblem(problem)}`),

@@ -19,13 +19,44 @@ export const formatDestination = ({ destination }: Pick<Member, 'destination'>):
     : `s3://${destination.bucket}, ${destination.region}, account ${destination.account}`;
 };
 
-export const formatMemberList = (list: MemberList, now: Date): string[] => [
-  ...list.members.flatMap(({ status, isDisabled }) => [...formatMemberStatus(status, now, isDisabled), '']),
-  ...list.unreadable.flatMap((each) => [...formatUnreadableMember(each), '']),
-  ...list.warnings,
-  ...list.unregistered.map((id) => `${id}  in the configuration, but not registered: \`ledgerhold members add ${id}\``),
-  `${formatCount(list.members.length, 'member')} in ${list.vault}`,
-];
+/** Whether a member receives deliveries, lacks nothing, and has no error. */
+export function isUpToDate({ status, isDisabled }: MemberList['members'][number]): boolean {
+  const { member, chains, readBack } = status;
+  const isReceiving = member.state === 'active' && member.environmentBackupTarget && !isDisabled;
+  const hasErrors = buildErrorAndRetryRows(member).length > 0 || (readBack?.fault ?? null) !== null;
+  return isReceiving && !hasErrors && chains.every(({ manifests }) => manifests === 0);
+}
+
+/** Without `isVerbose`, a member that is up to date takes one line. */
+export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean): string[] {
+  const isBrief = !isVerbose && list.warnings.length === 0;
+  const brief = list.members.filter((each) => isBrief && isUpToDate(each) && each.status.totals.unproven === 0);
+  return [
+    formatMemberListVerdict(list),
+    ...formatTable(
+      brief.map(({ status }) => [
+        status.member.member,
+        buildDeliveredRow(status, now).join(' '),
+        formatDestination(status.member),
+      ]),
+    ),
+    ...list.members
+      .filter((each) => !brief.includes(each))
+      .flatMap(({ status, isDisabled }) => ['', ...formatMemberStatus(status, now, isDisabled)]),
+    ...list.unreadable.flatMap((each) => ['', ...formatUnreadableMember(each)]),
+    ...list.warnings,
+    ...list.unregistered.map(
+      (id) => `${id}  is in the config, but not registered: run \`ledgerhold members add ${id}\``,
+    ),
+  ];
+}
+
+function formatMemberListVerdict({ members, unreadable, warnings }: MemberList): string {
+  const total = members.filter(({ status }) => status.member.state !== 'left').length + unreadable.length;
+  if (total === 0) return 'There are no members: `ledgerhold members add` registers one.';
+  if (warnings.length > 0) return 'UNKNOWN: a chain’s backup is damaged, so members may lack files.';
+  return `${members.filter(isUpToDate).length} of ${formatCount(total, 'member has', 'members have')} an up-to-date copy.`;
+}
 
 export function formatMemberResult({ member, isDisabled, execution, remedy }: MemberResult, now: Date): string[] {
   if (execution === undefined) return formatMemberDestinationAndChecks(member, now, isDisabled);
@@ -40,29 +71,44 @@ export const formatMemberChecks = ({ checked, unchecked, started }: MemberChecks
 ];
 
 export function formatReceiptCountSummary({ member, receipts, objects, proofs, folder }: MemberReceipts): string[] {
-  const delivered = `${formatCount(receipts.length, 'receipt')} of ${member}, of ${formatCount(objects, 'object')}`;
-  const summary = `${delivered}, and ${formatCount(proofs.length, 'read-back proof')}`;
+  const delivered = `${formatCount(receipts.length, 'signed delivery receipt')} for ${formatCount(objects, 'file')}`;
+  const summary = `${member} has ${delivered}, and ${formatCount(proofs.length, 'record')} of later checks of its copy`;
   if (folder !== undefined) return [`${summary}, in ${folder}`];
-  return receipts.length === 0 ? [summary] : [summary, '`--out FOLDER` writes them, `--json` prints them'];
+  return receipts.length === 0 ? [summary] : [summary, 'Add --out FOLDER to save them, or --json to print them.'];
 }
 
-function formatMemberDestinationAndChecks(member: Member, now: Date, isDisabled = false): string[] {
+function formatMemberDestinationAndChecks(
+  member: Member,
+  now: Date,
+  isDisabled = false,
+  moreRows: string[][] = [],
+): string[] {
   const { check, chains } = member;
   const checked =
-    check === null ? 'never' : `${formatTimeAgo(check.at, now)}${check.faults.length === 0 ? ': OK' : ''}`;
+    check === null ? 'never' : `${formatTimeAgo(check.at, now)}: ${check.faults.length === 0 ? 'passed' : 'failed'}`;
   const rows = [
     ['destination', formatDestination(member)],
     ...(chains === null ? [] : [['chains', chains.join(', ') || 'none']]),
     ['checked', checked],
     ...buildErrorAndRetryRows(member),
+    ...moreRows,
   ];
   return [formatMemberStateHeading(member, isDisabled), ...formatIndentedLabelTable(rows)];
 }
 
+const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
+  invited: 'not ready: its destination has not passed a check',
+  checked: 'ready',
+  active: 'active',
+  degraded: 'active, but deliveries fail',
+  suspended: 'suspended',
+  left: 'has left',
+};
+
 function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
-  const isPaused = !member.environmentBackupTarget && member.state !== 'left';
+  const isPaused = !member.environmentBackupTarget && !['left', 'invited'].includes(member.state);
   const target = isDisabled ? ', disabled in the configuration' : isPaused ? ', paused' : '';
-  return `${member.member}  ${member.state}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
+  return `${member.member}  ${STATE_LABELS[member.state]}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 
 export const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
@@ -105,14 +151,14 @@ function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean
     ...buildReadBackRows(status, now),
     ...buildLagRows(status.member, status, now),
   ];
-  return [...formatMemberDestinationAndChecks(member, now, isDisabled), ...formatIndentedLabelTable(rows)];
+  return formatMemberDestinationAndChecks(member, now, isDisabled, rows);
 }
 
 export function buildDeliveredRow(
   { totals, lastReceiptAt }: Pick<MemberStatus, 'totals' | 'lastReceiptAt'>,
   now: Date,
 ): string[] {
-  const delivered = `${formatCount(totals.files, 'file')}, ${formatCount(totals.objects, 'object')}, ${formatBytes(totals.bytes)}`;
+  const delivered = `${formatCount(totals.files, 'chain file')}, ${formatBytes(totals.bytes)}`;
   return [
     'delivered',
     lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${formatTimeAgo(lastReceiptAt, now)}`,

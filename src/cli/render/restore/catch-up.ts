@@ -9,7 +9,7 @@ export function formatCatchUp({ vault, dryRun, copies, ownBackups }: Result): st
       ? `This vault’s own ${was} is only in ${fork}: restore it with --vault ${vault}/${fork} --set ${was}`
       : `This vault’s own ${was} is now ${now}.`,
   );
-  return [...copies.flatMap((copy) => formatCopy(copy, dryRun)), ...own, formatConclusion({ dryRun, copies })];
+  return [formatConclusion({ dryRun, copies }), ...copies.flatMap((copy) => formatCopy(copy, dryRun)), ...own];
 }
 
 const STATES = {
@@ -30,7 +30,7 @@ function formatCopy(copy: Result['copies'][number], dryRun: boolean): string[] {
     }),
     ...(objects === 0 ? [] : [`${take} ${formatCount(objects, 'object')} in all`]),
     ...setAside.map((folder) => `${move} own records of ${folder}: repeat these changes or tests`),
-    ...(fork === undefined ? [] : [`everything that gave way is kept in ${fork}`]),
+    ...(fork === undefined ? [] : [`everything that was set aside is kept in ${fork}`]),
     ...damage.map((text) => `damaged: ${text}`),
     ...(error === undefined ? [] : [`${error.name}: ${error.message}`, error.remedy]),
   ];
@@ -41,6 +41,6 @@ function formatConclusion({ dryRun, copies }: Pick<Result, 'dryRun' | 'copies'>)
   const has = (state: string) => copies.some((copy) => copy.state === state);
   if (has('failed')) return 'Not every copy could be used, so the vault may still be behind.';
   if (!has('newer')) return 'No copy that could be read is newer than the vault.';
-  if (dryRun) return 'Nothing was changed. Stop `serve`, and run this without --dry-run.';
+  if (dryRun) return 'A copy is newer. Nothing was changed: stop `serve`, and run this without --dry-run.';
   return 'The vault has caught up. Run `ledgerhold verify --all`, then `ledgerhold backup`.';
 }

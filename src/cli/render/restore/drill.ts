@@ -31,7 +31,9 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
       ? [`Not opened: ${unopened.join(' and ')}. The restore test says nothing of what is in there.`]
       : []),
     ...(outcome === 'passed' ? [formatRecoveryTime(rtoMilliseconds, where)] : []),
-    unrecorded === undefined ? `Recorded as ${record}.` : `There is no record: ${unrecorded.reason}`,
+    unrecorded === undefined
+      ? `The result is saved in the vault: ${record}`
+      : `The result was not saved: ${unrecorded.reason}`,
   ];
 }
 

@@ -8,7 +8,7 @@ export const renderLeftoverRows = (
 ): [string, string][] =>
   leftovers.map(({ database, bytes, removable, when, remove }) => {
     const size = bytes === null ? '' : `, ${formatBytes(bytes)}`;
-    return ['left over', `${database}${size}, may go ${when}${removable ? `: ${remove}` : ''}`];
+    return ['old database', `${database}${size}, can be removed ${when}${removable ? `: ${remove}` : ''}`];
   });
 
 export const formatRemovedDatabases = ({ databases }: RemoveResult): string[] =>

@@ -2,22 +2,27 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
-import { formatComparison, formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import { formatBackupHeading, formatChainBackup } from '../chain/backup.ts';
+import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatBackupHeading, formatChainBackup, formatChainBackupDetails } from '../chain/backup.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 
-export function formatNodeBackup(backup: NodeBackup): string[] {
-  if (backup.kind === 'set') return formatSetBackup(backup.set);
+export function formatNodeBackup(backup: NodeBackup, milliseconds: number): string[] {
+  const duration = formatMilliseconds(milliseconds);
+  if (backup.kind === 'set') return formatSetBackup(backup.set, duration);
   const { chain, payloads } = backup;
-  return [...formatChainBackup(chain), ...(payloads === undefined ? [] : ['', ...formatSetBackup(payloads)])];
+  return [...formatChainBackup(chain, duration), ...(payloads === undefined ? [] : formatSetBackup(payloads))];
 }
 
-export function formatSetBackup(backup: SetBackup): string[] {
+export const formatNodeBackupDetails = (backup: NodeBackup): string[] =>
+  backup.kind === 'set' ? formatSetBackupDetails(backup.set) : formatChainBackupDetails(backup.chain);
+
+export function formatSetBackup(backup: SetBackup, duration?: string): string[] {
   const { value: manifest } = backup.manifest;
   const { verdict } = manifest;
+  const took = duration === undefined ? '' : ` in ${duration}`;
   const order = verdict.status === 'proven' ? 'order verified' : 'order NOT verified';
   return [
-    formatBackupHeading(backup, `${formatBytes(getSetBytes(manifest))}, ${order}`),
+    formatBackupHeading(backup, `${formatBytes(getSetBytes(manifest))}${took}, ${order}`),
     ...formatTable([
       ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  because', reason]) : []),
       ...buildAbsentIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),

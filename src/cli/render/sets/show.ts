@@ -14,7 +14,8 @@ import type { SetDetails } from '../../../features/status/sets/details.ts';
 import { formatHistoryFiles } from '../chain/history.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 
-export function formatSetDetails(set: SetDetails, now: Date): string[] {
+/** Versions, recipients and the ledger’s other facts are shown only with `isVerbose`. */
+export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean): string[] {
   const { receipts } = set;
   const { value } = set.manifest;
   const areIdentitiesAbsent = findIdentitiesAbsence(value) !== undefined;
@@ -29,10 +30,10 @@ export function formatSetDetails(set: SetDetails, now: Date): string[] {
       ...buildSignerRows(set),
       // The facts of a component, `component.name`, are shown with its receipt.
       ...listFactsWithoutAbsenceFields(value.facts, areIdentitiesAbsent).filter(
-        ([name]) => receipts.get(name.split('.')[0] ?? '')?.end === undefined,
+        ([name]) => isVerbose && receipts.get(name.split('.')[0] ?? '')?.end === undefined,
       ),
     ]),
-    ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts)),
+    ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts, isVerbose)),
     ...formatComparisonsAndVerdictReasons(value.verdict),
     '',
     NOT_VERIFIED,
@@ -56,7 +57,7 @@ export function formatChainBackup(backup: ChainBackupDetails, now: Date): string
   ];
 }
 
-const NOT_VERIFIED = 'This comes from the backup itself, and is not verified: `ledgerhold verify` does that.';
+const NOT_VERIFIED = 'The files were not read: `ledgerhold verify` checks them.';
 
 const buildSealRows = ({ id, manifest: { value } }: SetDetails | ChainBackupDetails, now: Date): string[][] => [
   ['backup', `${id}, finished ${value.sealedAt} (${formatTimeAgo(value.sealedAt, now)})`],
@@ -64,8 +65,8 @@ const buildSealRows = ({ id, manifest: { value } }: SetDetails | ChainBackupDeta
 ];
 
 const buildSignerRows = ({ manifest, signature }: SetDetails | ChainBackupDetails): string[][] => [
-  ['manifest', manifest.sha256],
-  ['signer', `${manifest.value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
+  ['manifest hash', manifest.sha256],
+  ['signing key', `${manifest.value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
 ];
 
 /** Leaves out the facts about absent identities, because those have their own rows. */
@@ -75,24 +76,28 @@ const listFactsWithoutAbsenceFields = (
 ): [string, string][] =>
   Object.entries(facts).filter(([name]) => !(areIdentitiesAbsent && isAbsentIdentitiesNoteName(name)));
 
-function formatComponent(component: string, role: string, receipts: SetDetails['receipts']): string[] {
+function formatComponent(
+  component: string,
+  role: string,
+  receipts: SetDetails['receipts'],
+  isVerbose: boolean,
+): string[] {
   const { start, end } = receipts.get(component) ?? {};
   const predecessors = start?.value.predecessors.map((each) => each.component) ?? [];
   const title = ['', `${component}${role === component ? '' : ` (${role})`}`];
   if (end === undefined) return [...title, '  its receipt is missing'];
   const { startedAt, endedAt, artifacts, reading, versions, notes } = end.value;
+  const facts = listFactsWithoutAbsenceFields({ ...versions, ...notes }, artifacts.some(isAbsentIdentitiesArtifact));
   const took = formatSeconds((Date.parse(endedAt) - Date.parse(startedAt)) / 1000);
   return [
     ...title,
     ...formatTable([
       ['  from', start === undefined ? 'its start receipt is missing' : start.value.source.at],
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
-      ['  after', predecessors.length === 0 ? 'nothing before it' : predecessors.join(', ')],
+      ...(predecessors.length === 0 ? [] : [['  after', predecessors.join(', ')]]),
       ...artifacts.map((artifact) => ['  file', formatArtifactKeyAndSizes(artifact, notes)]),
       ...buildIdentityAndPositionRows(reading),
-      ...listFactsWithoutAbsenceFields({ ...versions, ...notes }, artifacts.some(isAbsentIdentitiesArtifact)).map(
-        ([name, text]) => [`  ${name}`, text],
-      ),
+      ...(isVerbose ? facts.map(([name, text]) => [`  ${name}`, text]) : []),
     ]),
   ];
 }
@@ -101,7 +106,7 @@ const formatArtifactKeyAndSizes = (artifact: Artifact, notes: EndReceipt['notes'
   const stored = isChunked(artifact)
     ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored')
     : artifact.size;
-  return `${artifact.key}, ${formatBytes(stored)} of ${formatBytes(artifact.plain.size)}`;
+  return `${artifact.key}, ${formatBytes(artifact.plain.size)}, stored as ${formatBytes(stored)}`;
 };
 
 function buildIdentityAndPositionRows(reading: EndReceipt['reading']): string[][] {
@@ -121,8 +126,8 @@ function formatComparisonsAndVerdictReasons(verdict: Verdict): string[] {
   return [
     ...(verdict.comparisons.length === 0 ? [] : ['']),
     ...verdict.comparisons.map(
-      ({ law, lower, upper, difference }) =>
-        `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value} (difference ${difference})`,
+      ({ law, lower, upper }) =>
+        `${lower.component} (at ${lower.value}) must not be ahead of ${upper.component} (at ${upper.value}): ${law}`,
     ),
     ...why.map((reason) => `${verdict.status}: ${reason}`),
   ];

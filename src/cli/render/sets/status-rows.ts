@@ -28,7 +28,7 @@ export const formatFailedRun = ({ slot, at, error }: Lease, now: Date): string =
   `backup for ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}: ${error?.message}`;
 
 /** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
-export function formatDrill(drill: DrillRecord, now: Date): string {
+function formatDrill(drill: DrillRecord, now: Date): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
   const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
   if (outcome !== 'passed') {
@@ -39,6 +39,34 @@ export function formatDrill(drill: DrillRecord, now: Date): string {
     rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
   const unopened = listUnopenedComponents(drill);
   return [ended, took, ...(unopened.length === 0 ? [] : [`not opened: ${unopened.join(' and ')}`])].join(', ');
+}
+
+const NO_DRILL = 'never; `ledgerhold restore test` measures how long a restore takes';
+
+/** Without `isVerbose`, a restore test is shown only if it did not pass or left something out. */
+export function buildDrillRows(
+  { drill, laterDrill }: Pick<NodeStatus, 'drill' | 'laterDrill'>,
+  now: Date,
+  isVerbose: boolean,
+): StatusRow[] {
+  const isRoutine = drill === undefined || (drill.outcome === 'passed' && listUnopenedComponents(drill).length === 0);
+  return [
+    ...(isRoutine && !isVerbose ? [] : [['restore test', drill === undefined ? NO_DRILL : formatDrill(drill, now)]]),
+    ['later test', laterDrill && formatDrill(laterDrill, now)],
+  ];
+}
+
+/** A node's one line: `validator-1  restorable: yes, from validator-1/7; 3 h would be lost; restore tested 2 days ago`. */
+export function formatSummary(
+  status: Pick<NodeStatus, 'node' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure'>,
+): string {
+  const { node, recovery, enabled } = status;
+  const parts = [
+    `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status)}`,
+    ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
+    ...(enabled ? [] : ['scheduled backups are off']),
+  ];
+  return `${node}  ${parts.join('; ')}`;
 }
 
 export const buildRecoveryRows = ({ recovery }: Pick<NodeStatus, 'recovery'>, now: Date): StatusRow[] => [

@@ -6,71 +6,90 @@ import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/fence.ts';
-import { formatFindings, formatNotChecked } from '../assessment.ts';
+import { formatFindings, formatNotChecked, formatVerdict } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';
-import { formatMemberDeliverySummary, formatUnreadableMember } from '../members/members.ts';
+import { formatMemberDeliverySummary, formatUnreadableMember, isUpToDate } from '../members/members.ts';
 import { renderLeftoverRows } from '../restore/leftover-databases.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 import {
+  buildDrillRows,
   buildRecoveryRows,
   formatActiveRun,
-  formatDrill,
   formatFailedRun,
   formatOverdueSuffix,
   formatRowsThatHaveText,
   formatSchedule,
+  formatSummary,
   type StatusRow,
 } from './status-rows.ts';
 
-export function formatNetworkStatus(result: NetworkStatus): string[] {
+/** The verdict, the findings, and a line for each node. Whatever is wrong or under way is shown without `isVerbose` too. */
+export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean): string[] {
   const { now, assessment } = result;
+  const findings = formatFindings(assessment.findings);
+  const current = result.members.filter(({ status }) => isVerbose || status.member.state !== 'left');
+  const members = current.filter((member) => isVerbose || result.unknownProgress.length > 0 || !isUpToDate(member));
+  const upToDate = current.length - members.length;
   const sections = [
-    formatFindings(assessment.findings),
-    ...result.nodes.map((node) => formatNodeStatus(node, now)),
-    ...result.chains.map((chain) => formatChainStatus(chain, now)),
-    ...result.members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled)),
+    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose)),
+    ...result.chains.map((chain) => formatChainStatus(chain, now, isVerbose)),
+    ...members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
-    formatNotChecked(assessment),
-  ].filter((lines) => lines.length > 0);
-  return [
-    formatVerdict(assessment),
-    `${result.network}, in ${result.vault}`,
-    ...sections.flatMap((lines) => ['', ...lines]),
+    upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
+    formatNotChecked(assessment, isVerbose),
   ];
+  const body = isVerbose
+    ? [[`Network ${result.network}, vault ${result.vault}`], findings, ...sections]
+    : [findings, [...sections.flat(), ...formatIdleSchedules(assessment), MORE]];
+  const paragraphs = body.filter((lines) => lines.length > 0);
+  return [formatVerdict(assessment), ...paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]))];
 }
 
-function formatVerdict({ needsAttention, recovery }: NetworkStatus['assessment']): string {
-  const restorable = recovery.filter((each) => each.restorable === 'yes').length;
-  return `${needsAttention ? 'NEEDS ATTENTION: ' : ''}${restorable} of ${formatCount(recovery.length, 'node')} can be restored.`;
+function formatIdleSchedules({ recovery }: NetworkStatus['assessment']): string[] {
+  const idle = recovery.filter(
+    ({ nextRunAt, maxLossSeconds }) => nextRunAt === undefined && maxLossSeconds !== undefined,
+  );
+  const names = idle.map(({ node }) => node).join(', ');
+  return idle.length === 0 ? [] : [`No scheduler (\`ledgerhold serve\`, or AWS) seems to be running for ${names}.`];
 }
 
-export const formatNodeStatus = (node: NodeStatus, now: Date): string[] => [
-  `${node.node}  ${formatSchedule(node)}`,
+const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins and keys.';
+
+export const formatNodeStatus = (node: NodeStatus, now: Date, isVerbose: boolean): string[] => [
+  isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node),
   ...formatRowsThatHaveText([
-    ...buildRecoveryRows(node, now),
-    ...buildLastSetRows(node, now),
-    ...buildRunRestoreAndDrillRows(node, now),
+    ...(isVerbose ? [...buildRecoveryRows(node, now), ...buildLastBackupRows(node, now)] : []),
+    ...buildWarningRows(node),
+    ...buildActivityRows(node, now, isVerbose),
+    ...buildDrillRows(node, now, isVerbose),
   ]),
 ];
 
-function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {
-  const { last, age, logLag } = node;
+function buildLastBackupRows(node: NodeStatus, now: Date): StatusRow[] {
+  const { last, logLag } = node;
   if (last === undefined) return [['last backup', `none yet${formatOverdueSuffix(node)}`]];
   return [
     [
       'last backup',
       `${node.node}/${last.value.seq}, ${formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
     ],
-    ['order', last.value.verdict.status === 'proven' ? 'verified' : 'NOT verified'],
-    ['age', age && getAgeWarning(age)],
-    ['upgraded', node.upgraded],
-    ...buildAbsentIdentitiesRows(last.value),
+    ['order', last.value.verdict.status === 'proven' ? 'verified' : undefined],
     ...Object.entries(node.rpoSeconds).map(([component, seconds]) => [
-      `RPO ${component}`,
+      `${component} would lose`,
       formatRpo(seconds, logLag?.answer[component]),
     ]),
-    ['RPO by log', formatUnknownReasonIfAny(logLag?.unasked)],
     ['backups kept', String(node.kept)],
+  ];
+}
+
+function buildWarningRows({ last, age, upgraded, logLag }: NodeStatus): StatusRow[] {
+  if (last === undefined) return [];
+  return [
+    ['order', last.value.verdict.status === 'proven' ? undefined : 'NOT verified'],
+    ['age', age && getAgeWarning(age)],
+    ['upgraded', upgraded],
+    ...buildAbsentIdentitiesRows(last.value),
+    ['transaction log', formatUnknownReasonIfAny(logLag?.unasked)],
   ];
 }
 
@@ -89,10 +108,8 @@ const formatRunStep = (step: string): string =>
     .replace(/^capturing /, 'backing up ')
     .replace('between captures, or sealing', 'between stages, or signing');
 
-const NO_DRILL = 'never; `ledgerhold restore test` measures how long a restore takes';
-
-function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
-  const { failed, drill, laterDrill, inProgress, executionsError, leftDatabases, takeover, restored, holders } = node;
+function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean): StatusRow[] {
+  const { failed, inProgress, executionsError, leftDatabases, takeover, restored, holders } = node;
   return [
     ...node.damaged.map(({ level, text }) => [level === 'violation' ? 'DAMAGED' : 'unreadable', text]),
     [
@@ -108,11 +125,9 @@ function buildRunRestoreAndDrillRows(node: NodeStatus, now: Date): StatusRow[] {
     ['failed', failed && formatFailedRun(failed, now)],
     ['may send', takeover && describeTakeover(takeover)],
     ['senders', holders && formatKeyHolders(holders)],
-    ['restored', restored && describeRestoreEntry(restored)],
+    ['restored', isVerbose ? restored && describeRestoreEntry(restored) : undefined],
     ...renderLeftoverRows(leftDatabases.answer),
-    ['left over', formatUnknownReasonIfAny(leftDatabases.unasked)],
-    ['restore test', drill === undefined ? NO_DRILL : formatDrill(drill, now)],
-    ['later test', laterDrill && formatDrill(laterDrill, now)],
+    ['old databases', isVerbose ? formatUnknownReasonIfAny(leftDatabases.unasked) : undefined],
   ];
 }
 

@@ -81,11 +81,12 @@ export function createChainProgressCallbacks({
 }
 
 function describeChainStep(step: ChainProgress): string {
+  if (step.kind === 'unreachable') return `${step.message}; retrying for up to 4 minutes in all`;
   if (step.kind === 'stored') {
-    const action = step.adopted ? 'verified again and taken over' : 'verified and stored';
+    const action = step.adopted ? 'verified again, from an earlier attempt' : 'verified and stored';
     return `${step.file}: ${formatCount(step.blocks, 'block')} ${action}, ${formatBytes(step.size)}`;
   }
-  const agreed = `agreed on block ${step.end}; the first to export is ${step.start}`;
+  const agreed = `the validators agreed on block ${step.end}; the first to export is ${step.start}`;
   if (step.orphaned === 0) return agreed;
   const orphaned = formatCount(step.orphaned, 'file of the history is', 'files of the history are');
   return `${agreed}; ${orphaned} no longer part of the chain`;

@@ -89,7 +89,7 @@ export async function readSealedChainResult(
   if (claimChainSlot.outcome === 'running') throw createSlotRunningError(slot, claimChainSlot.fence);
   const seq = sealChain?.seq ?? claimChainSlot.seq;
   const manifest = await readDocument(vault, getChainManifestKey(node, seq), ChainManifest);
-  if (manifest === undefined) throw new Error(`manifest ${seq} of ${node} was sealed, but is missing`);
+  if (manifest === undefined) throw new Error(`manifest ${seq} of ${node} was written, but is missing`);
   return { outcome: sealChain === undefined ? 'already-sealed' : 'sealed', manifest, vault };
 }
 

@@ -10,7 +10,7 @@ import { planRanges } from '../../../../lambdas/plan-ranges/contract.ts';
 import { type PlanRangesPorts, run as runPlanRanges } from '../../../../lambdas/plan-ranges/run.ts';
 import { sealChain } from '../../../../lambdas/seal-chain/contract.ts';
 import { run as runSealChain, type SealChainPorts } from '../../../../lambdas/seal-chain/run.ts';
-import type { ChainRun } from '../../../core/chain/chain.ts';
+import { type ChainRun, NodeUnavailable } from '../../../core/chain/chain.ts';
 import type { OutputOf, OutputsOf } from '../../../core/step.ts';
 import type { RuntimeEvent } from './local-step.ts';
 import { createLocalWorkflowRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
@@ -28,9 +28,13 @@ export interface ChainState
 /** The progress of a run. */
 export type ChainProgress =
   | ({ readonly kind: 'agreed' } & OutputOf<typeof agreeEnd>)
-  | ({ readonly kind: 'stored' } & OutputOf<typeof exportRange>);
+  | ({ readonly kind: 'stored' } & OutputOf<typeof exportRange>)
+  | { readonly kind: 'unreachable'; readonly message: string };
 
 function toChainProgress(event: RuntimeEvent): ChainProgress | undefined {
+  // The workflow retries this error for minutes, which must not look like a hang.
+  if (event.kind === 'failed' && event.error instanceof NodeUnavailable)
+    return { kind: 'unreachable', message: event.error.message };
   if (event.kind !== 'ended') return undefined;
   if (event.step === 'agreeEnd') return { kind: 'agreed', ...agreeEnd.output.parse(event.output) };
   if (event.step === 'exportRange') return { kind: 'stored', ...exportRange.output.parse(event.output) };

@@ -6,7 +6,7 @@ import type { AccountCheck } from '../check.ts';
 /** Checks that AWS drills every enabled node, if the config has `aws.drills`. */
 export const drillsCheck: AccountCheck = {
   id: 'drills',
-  title: 'drills on AWS',
+  title: 'restore tests on AWS',
   run: async ({ config }) => {
     const { drills } = config.aws ?? {};
     if (drills === undefined) return [];

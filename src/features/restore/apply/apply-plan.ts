@@ -166,7 +166,7 @@ export async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOp
     if (sealedAt === undefined) continue;
     if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;
     throw new PlanOutdated(
-      `backup ${formatSetId(plan.node, seq)} was sealed after it, at ${sealedAt}: a newer state exists`,
+      `backup ${formatSetId(plan.node, seq)} was taken after it, at ${sealedAt}: a newer state exists`,
       'Stop `ledgerhold serve` and every other backup of this node. Then make a new plan with `ledgerhold restore plan`.',
     );
   }

@@ -32,9 +32,7 @@ export const getAttestedPositions = (end: EndReceipt | undefined): Attested => (
 /** How a restored database's positions differ from those of its backup. Undefined if they match. */
 export function describePositionMismatch(reading: Reading | undefined, { attested, attestedAfter }: Attested) {
   if (attested && reading && matchesCapturedPositions(attested, attestedAfter, reading)) return undefined;
-  const when = attestedAfter
-    ? `before its backup, and ${formatReading(attestedAfter)} after it`
-    : 'when it was captured';
+  const when = attestedAfter ? `before its backup, and ${formatReading(attestedAfter)} after it` : 'in the backup';
   return `it says ${formatReading(reading)}, and said ${formatReading(attested)} ${when}`;
 }
 

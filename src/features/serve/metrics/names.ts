@@ -24,8 +24,8 @@ export const METRICS = {
   next_run_timestamp_seconds: { help: 'When the next backup is due.', labels: ['node'] },
   findings: { help: 'The problems that a check has found.', labels: ['check', 'subject', 'severity'] },
   checks_skipped: { help: 'The checks that could not run.', labels: ['check', 'subject'] },
-  runs_total: { help: 'The runs of this process, sealed or failed.', labels: ['node', 'result'] },
-  last_run_duration_seconds: { help: 'How long the last sealed run of this process took.', labels: ['node'] },
+  runs_total: { help: 'The runs of this process, finished or failed.', labels: ['node', 'result'] },
+  last_run_duration_seconds: { help: 'How long the last finished run of this process took.', labels: ['node'] },
   notifications_unsent: { help: 'The notifications that a receiver has not accepted yet.', labels: ['receiver'] },
 } as const satisfies Record<string, { help: string; labels: readonly string[] }>;
 

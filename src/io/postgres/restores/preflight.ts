@@ -61,7 +61,7 @@ export const listUndumpedObjects = ({ undumped: lines = '' }: Readonly<Record<st
     .filter((line) => line !== '')
     .map((make) => ({
       what: parseObjectTitle(make),
-      why: 'the backup does not have it, because it was not captured by a superuser',
+      why: 'the backup does not have it, because it was not taken by a superuser',
       make,
     }));
 

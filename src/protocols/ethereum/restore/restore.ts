@@ -63,7 +63,7 @@ function buildFetchVerifyAndImportSteps(planned: PlannedChainFile, restore: Manu
     ...(remote ? [{ run: formatShellLine(download), why: `${blocks}: fetch the file` }] : []),
     {
       run: `echo ${quoteShellArg(`${file.sha256}  ${localPath}`)} | sha256sum --check --strict -`,
-      why: `${blocks}: check that the file is the sealed one`,
+      why: `${blocks}: check that the file is unchanged`,
     },
     ...(canImportDirectly
       ? []

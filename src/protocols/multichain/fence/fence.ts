@@ -252,7 +252,7 @@ async function checkOldNodeIsFenced(
 ): Promise<FenceObservation> {
   if (old.at === node.rpc) {
     return own.identity === old.identity
-      ? { state: 'gone', text: `the node at ${old.at} is itself the one that was captured` }
+      ? { state: 'gone', text: `the node at ${old.at} is itself the one that was backed up` }
       : { state: 'gone', text: `at the old node’s address, ${old.at}, is the new node` };
   }
   const named = findConfiguredNode(node, old.at);

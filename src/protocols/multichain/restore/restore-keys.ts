@@ -60,8 +60,8 @@ export async function restoreKeys(
 
 const describeHeightRelativeToCapture = (currentHeight: number, capturedHeight: number): string =>
   currentHeight < capturedHeight
-    ? `at block ${currentHeight}, ${capturedHeight - currentHeight} before the capture: the transactions of those blocks are missing`
-    : `at block ${currentHeight}, ${currentHeight - capturedHeight} after the capture`;
+    ? `at block ${currentHeight}, ${capturedHeight - currentHeight} before the backup: the transactions of those blocks are missing`
+    : `at block ${currentHeight}, ${currentHeight - capturedHeight} after the backup`;
 
 const describeUnknownSubscriptions = (unknown: readonly Subscription[]): string =>
   `subscriptions to what the node does not know yet (${unknown.length}): ${joinFirstTenNames(unknown)}. Run this again when it has caught up, and before its first backup`;
@@ -94,7 +94,7 @@ async function describeBalanceChangesSinceCapture(
   const differing = addresses.filter(
     (address) => toComparableBalanceText(now[address]) !== toComparableBalanceText(balances[address]),
   );
-  const when = `at the capture (block ${lastBlock.height})`;
+  const when = `at the backup (block ${lastBlock.height})`;
   return differing.length === 0
     ? `of all ${addresses.length} addresses as ${when}`
     : `of ${formatCount(differing.length, 'address', 'addresses')} other than ${when}, such as ${differing[0]}`;

@@ -228,7 +228,7 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
     },
     // Remove the file only after the set is sealed, because until then it may be the only copy.
     {
-      title: `When that backup is sealed, remove the unencrypted keys${deploymentSteps.first}:`,
+      title: `When that backup has finished, remove the unencrypted keys${deploymentSteps.first}:`,
       lines: [removeCommand, ...deploymentSteps.forget],
     },
   ];

@@ -67,7 +67,7 @@ export function Timeline({ captures, state }: { captures: readonly CaptureJson[]
                     }}
                   />
                 </div>
-                <Note>{capture.endedAt === null ? `Capturing for ${took}, ${offset}` : `${took}, ${offset}`}</Note>
+                <Note>{capture.endedAt === null ? `Backing up for ${took}, ${offset}` : `${took}, ${offset}`}</Note>
               </>
             );
           },

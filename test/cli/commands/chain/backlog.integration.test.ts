@@ -75,7 +75,7 @@ describe('a validator that does not answer', () => {
       if (waited < awaySeconds) dropNextCall();
     });
     const { stderr } = await network.run(12, 'serve', '--once');
-    expect([stderr.includes('CONSENSUS_STALLED raised'), stderr.includes(' finished, order')]).toEqual([pages, !pages]);
+    expect([stderr.includes('CONSENSUS_STALLED raised'), /backup \S+ finished/.test(stderr)]).toEqual([pages, !pages]);
     jest.mocked(systemRetryTiming.pause).mockImplementation(async (_, signal) => signal.throwIfAborted());
   });
 });

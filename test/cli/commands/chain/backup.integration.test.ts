@@ -282,7 +282,7 @@ describe('the chain of a consortium', () => {
       ],
     });
     expect(nodes.flatMap(({ requests }) => requests)).toEqual([]);
-    const healthy = await cli('doctor');
+    const healthy = await cli('doctor', '--verbose');
     expect(healthy.stdout).toContain('has complete blocks, from genesis on');
     const [foreign] = (await buildToyChain(buildBranch(1, 9))).blocks;
     nodes[2]?.spoil(0, { bytes: foreign ?? new Uint8Array(), hash: `0x${'9'.repeat(64)}` });

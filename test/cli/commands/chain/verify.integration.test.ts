@@ -137,9 +137,9 @@ describe('chain verify', () => {
 
   test('chain verify prints the first and last block, the hash rules, and the unverified parent', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
-    expect(stdout).toContain(`first      10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
-    expect(stdout).toContain(`last       19, ${chain.hashes[19]}`);
-    expect(stdout).toContain('hashed by  qbft (10 blocks)');
+    expect(stdout).toContain(`first block   10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
+    expect(stdout).toContain(`last block    19, ${chain.hashes[19]}`);
+    expect(stdout).toContain('block hashes  qbft (10 blocks)');
     expect(stdout).toMatch(/^Verified 10 blocks in 1 file/);
   });
 
@@ -265,7 +265,7 @@ describe('chain verify', () => {
     const starts = chain.blocks.map((_, at) => chain.blocks.slice(0, at).reduce((sum, { length }) => sum + length, 0));
     const next = starts.findIndex((start) => start > DAMAGED);
     expect(exit).toBe(1);
-    expect(stdout).toContain('damaged   damaged.rlp  0 to 29, 30 blocks');
+    expect(stdout).toContain('damaged   damaged.rlp  blocks 0 to 29, 30 blocks');
     // The header itself is changed, and so the block after it follows another one.
     expect(stdout).toContain(
       `ChainBroken: block ${next}, byte ${starts[next]}: its parent is ${chain.hashes[next - 1]}`,

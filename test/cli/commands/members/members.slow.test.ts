@@ -174,7 +174,7 @@ describe('members of a network on one machine', () => {
   test('status shows each member’s state, lag, fault, remedy and next retry', async () => {
     for (const member of ['bank-a', 'bank-b']) await cli('members', 'add', member, '--folder', member, '--deliver');
     now = new Date('2026-11-01T02:00:00Z');
-    const before = (await runCli(['status'], { cwd: fixture.cwd, now: () => now })).stdout;
+    const before = (await runCli(['status', '--verbose'], { cwd: fixture.cwd, now: () => now })).stdout;
     expect(before).toMatch(
       /bank-a {2}active\n +delivered +nothing yet\n +lag consortium +24 blocks, since 2 h ago\n +progress +0 %/,
     );
@@ -197,9 +197,9 @@ describe('members of a network on one machine', () => {
     expect((status.json() as { members: object[] }).members).toEqual(
       ((await cli('members', 'list')).json() as { members: object[] }).members,
     );
-    const after = (await runCli(['status'], { cwd: fixture.cwd, now: () => now })).stdout;
+    const after = (await runCli(['status', '--verbose'], { cwd: fixture.cwd, now: () => now })).stdout;
     expect(after).toMatch(/bank-a {2}suspended\n +ANOTHER_FOLDER .*\n +Mount its disk/);
-    expect(after).toMatch(/bank-b {2}active\n +delivered +3 files, \d+ objects, /);
+    expect(after).toMatch(/bank-b {2}active\n +delivered +3 chain files, /);
   });
 
   test('a member with an altered registration is DAMAGED in status', async () => {

@@ -53,7 +53,7 @@ describe('the operator changes a member’s settings', () => {
     await sealAnother();
     const narrowed = await cli('members', 'set', 'bank-a', '--chains', 'another');
     expect(narrowed.json()).toMatchObject({ code: 'ACTIVE', environmentBackupTarget: true, chains: ['another'] });
-    const text = (await runCli(['members', 'list'], { cwd: fixture.cwd })).stdout;
+    const text = (await runCli(['members', 'list', '--verbose'], { cwd: fixture.cwd })).stdout;
     expect(text).toMatch(/chains +another\n/);
     await cli('deliver');
     expect(await filesOf('another')).toHaveLength(1);

@@ -38,7 +38,10 @@ describe('a witness on one machine', () => {
     expect(await filesOf('bank-a')).toEqual([]);
     const { members } = (await cli('members', 'list')).json() as { members: object[] };
     expect(members).toMatchObject([{ chainFiles: false, progress: 1, totals: { files: 0 } }]);
-    for (const verb of [['members', 'list'], ['status']]) {
+    for (const verb of [
+      ['members', 'list', '--verbose'],
+      ['status', '--verbose'],
+    ]) {
       expect((await runCli(verb, { cwd: fixture.cwd })).stdout).toContain('bank-a  active, takes no chain files');
     }
   });

@@ -112,8 +112,8 @@ describe('restore plan --at', () => {
     const [{ rpoSeconds, rpoByLogSeconds } = {}] = nodes.slice(1);
     expect(rpoSeconds?.['app']).toBeGreaterThanOrEqual(7200);
     expect(rpoByLogSeconds?.['app']).toBeLessThan(3600);
-    expect((await network.cli(['status'])).stdout).toMatch(
-      /RPO sequencer +3 h by backups, \d+ min( \d+ s)? by its log/,
+    expect((await network.cli(['status', '--verbose'])).stdout).toMatch(
+      /sequencer would lose +3 h by backups, \d+ min( \d+ s)? by its log/,
     );
   });
 });

@@ -148,7 +148,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
       await pollUntilDefined(async () => (await hasCommit()) || undefined, 'the standby follows', 50);
       expect(await sql('SELECT pg_is_in_recovery()', standbyPort)).toBe('t');
       await sh('pg_ctl -w -D standby -m immediate stop');
-      const healthy = (await cli('doctor')).stdout;
+      const healthy = (await cli('doctor', '--verbose')).stdout;
       expect(healthy).toMatch(/its archived log is .* behind/);
       expect(healthy).not.toMatch(/gap|recovery_target/);
 
@@ -165,7 +165,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
       );
 
       await follow(plan.servers?.backup);
-      expect((await cli('doctor')).stdout).not.toMatch(/gap|recovery_target/);
+      expect((await cli('doctor', '--verbose')).stdout).not.toMatch(/gap|recovery_target/);
       const { servers } = await restoreLatest('third');
       expect(servers?.restore[1]?.run).toContain('--type=immediate');
       expect(await listNotes()).toBe('a b c');

@@ -23,7 +23,7 @@ test('plan needs no vault before the first deployment, which makes it', async ()
   expect(stderr).toBe('');
   expect(exit).toBe(0);
   expect(stdout).toMatch(/vault +the one that `cdk deploy` makes\n/);
-  expect(stdout).toMatch(/signed +a key that `cdk deploy` makes\n/);
+  expect(stdout).toMatch(/signed with +a key that `cdk deploy` makes\n/);
   expect(stdout).toContain('snapshot');
   expect(stdout.trimEnd()).toMatch(/After `cdk deploy`, its schedule starts this run\.$/);
 });

@@ -105,7 +105,7 @@ nodes:
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({
-      nodes: [{ node: 'consortium-tessera', reasons: { tessera: expect.stringContaining('after the history of') } }],
+      nodes: [{ node: 'consortium-tessera', reasons: { tessera: expect.stringContaining('after the blocks of') } }],
       chains: [{ node: 'consortium' }],
     });
     await cli('backup');

@@ -128,7 +128,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       'sequencer.secondsStopped': expect.stringMatching(/^\d+\.\d$/),
       'sequencer.quietAt': expect.any(String),
     });
-    const shown = (await cli('show', 'latest')).stdout;
+    const shown = (await cli('show', 'latest', '--verbose')).stdout;
     expect(shown).toMatch(new RegExp(`block-height.*\\b${stoppedAt}\\b`));
     expect(await writes()).toBe(true);
     expect(await listHaltNotes(cwd, env())).toEqual([]);
@@ -239,7 +239,9 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       expect(created()).toBe(made + 1);
       expect(await writes()).toBe(true);
       const stoppedAt = (await readFile(join(cwd, 'height'), 'utf8')).trim();
-      expect((await inRds('show', 'latest')).stdout).toMatch(new RegExp(`block-height.*\\b${stoppedAt}\\b`));
+      expect((await inRds('show', 'latest', '--verbose')).stdout).toMatch(
+        new RegExp(`block-height.*\\b${stoppedAt}\\b`),
+      );
       expect(await inRds('verify', '--deep')).toMatchObject({ exit: 0, stdout: expect.stringMatching(/^Verified /) });
       expect(await inRds('restore', 'plan', '--out', 'rds.json')).toMatchObject({ exit: 0 });
       const preview = await inRds('restore', 'apply', 'rds.json', '--dry-run', '--json');

@@ -169,7 +169,7 @@ describe('a run over a chain', () => {
   });
 
   test.each([
-    ['a record', `records/one-block-4-7.rlp.json`, 'the records of this slot lead to block 3'],
+    ['a record', `records/one-block-4-7.rlp.json`, 'the records of this run lead to block 3'],
     ['a file', 'one-block-4-7.rlp', 'one-block-4-7.rlp is missing'],
   ])('no backup is stored if %s is removed before the manifest is written', async (_, name, message) => {
     const it = await createHistoryFixture(10);

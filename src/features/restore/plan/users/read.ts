@@ -33,7 +33,7 @@ export async function readVerifiedUsers(
 ): Promise<UsersDocument> {
   assertValidSet(set);
   const [captured] = set.proof.artifacts;
-  if (captured === undefined) throw new TypeError(`${set.report.set} has no artifact`);
+  if (captured === undefined) throw new TypeError(`${set.report.set} has no file`);
   const decrypt = await openDecryption(ctx, identity);
   const bytes = Buffer.concat(await Array.fromAsync(openDecodedArtifactStream(vault, captured.artifact, decrypt)));
   return parseUsersDocument(bytes);
