@@ -115,7 +115,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     expect(stdout + stderr).toContain('bank/1 passed its restore test');
     expect(exit).toBe(0);
     expect(stderr).toContain('so an earlier backup is tested');
-    expect(stdout).toContain('Recorded as copy-drills/bank/00000001.json');
+    expect(stdout).toContain('saved in the vault: copy-drills/bank/00000001.json');
     const restore = {
       DBSnapshotIdentifier: expect.stringContaining('second-acme-'),
       DBSubnetGroupName: 'private-west',

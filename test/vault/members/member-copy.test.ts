@@ -57,7 +57,7 @@ describe('a member’s copy', () => {
     const { status, codes, heads, all } = await prove(await createMemberCopy(fixture.vault, 2));
     expect([status, codes]).toEqual(['proven', ['OBJECT_UNCITED']]);
     expect(heads).toMatchObject([{ seq: 2 }]);
-    expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} cites`);
+    expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} refers to`);
   });
 
   test('verification is unknown before the first manifest has arrived', async () => {
