@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { API_ERROR_STATUSES, Failure, ROUTES, type Route } from '../src/core/members/api.ts';
+import { API_ERROR_STATUSES, FaultBody, ROUTES, type Route } from '../src/core/members/api.ts';
 import { MemberId } from '../src/core/members/members.ts';
 import { NodeName } from '../src/core/names.ts';
 
@@ -31,7 +31,7 @@ export function buildOpenApi(): object {
       securitySchemes: {
         sigv4: { type: 'apiKey', name: 'Authorization', in: 'header', 'x-amazon-apigateway-authtype': 'awsSigv4' },
       },
-      schemas: { Failure: toJsonSchema(Failure) },
+      schemas: { Failure: toJsonSchema(FaultBody) },
     },
   };
 }

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AllowedMachine, State, States } from '../src/core/allowed-asl.ts';
+import type { AllowedMachine, AslState, States } from '../src/core/allowed-asl.ts';
 
 const FOLDER = join(import.meta.dirname, '../spec/workflows');
 
@@ -30,7 +30,7 @@ function renderDiagram(startAt: string, states: States, indent: string): string[
   return lines.map((line) => indent + line);
 }
 
-function renderState(name: string, state: State): string[] {
+function renderState(name: string, state: AslState): string[] {
   const title = `state "${name}" as ${toMermaidId(name)}`;
   if (state.Type !== 'Map') return [title, ...renderTransitions(name, state)];
   const { StartAt, States } = state.ItemProcessor;
@@ -39,7 +39,7 @@ function renderState(name: string, state: State): string[] {
   return [`state "${name} (${bound})" as ${toMermaidId(name)} {`, ...inner, '}', ...renderTransitions(name, state)];
 }
 
-function renderTransitions(name: string, state: State): string[] {
+function renderTransitions(name: string, state: AslState): string[] {
   const renderArrow = (target: string, label = '') =>
     `${toMermaidId(name)} --> ${target}${label === '' ? '' : ` : ${label}`}`;
   const caught =
@@ -58,7 +58,7 @@ function renderTransitions(name: string, state: State): string[] {
   }
 }
 
-function formatCondition(rule: Extract<State, { Type: 'Choice' }>['Choices'][number]): string {
+function formatCondition(rule: Extract<AslState, { Type: 'Choice' }>['Choices'][number]): string {
   const value = 'StringEquals' in rule ? rule.StringEquals : String(rule.BooleanEquals);
   return `${rule.Variable.replace('$.', '')} is ${value}`;
 }

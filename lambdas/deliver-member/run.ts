@@ -39,7 +39,7 @@ export async function run(
   if (outcome === 'more' && shouldContinue) return { outcome, more: true, objects };
   const shouldReadBack = outcome === 'whole' || outcome === 'more';
   const mayBeStale = shouldReadBack
-    ? await readBackAndDetectStaleState(work, member, until)
+    ? await readBackIfAllowed(work, member, until)
     : outcome === 'off' || (await wasChangedByOthers(ports, id, found.n));
   if (damages.length > 0) throw damages[0];
   return { outcome, more: mayBeStale && (await isCheckOrDeliveryDue(ports, id)), objects };
@@ -83,7 +83,7 @@ const MAX_READ_BACK_BYTES = 8 * 2 ** 30;
  * Reads delivered files back if the member allows it. Resolves to whether the registry or the history may have changed
  * since the delivery read them.
  */
-async function readBackAndDetectStaleState(
+async function readBackIfAllowed(
   ports: DeliverPorts & DeliverMemberPorts,
   member: Member,
   deadline: Date,

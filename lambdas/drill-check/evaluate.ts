@@ -76,7 +76,7 @@ export function selectComponentDatabaseReading(
  * Compares the restored readings with those recorded at capture time, then checks the ledger's invariants. Components
  * stored as files use the readings in their receipts.
  */
-export function checkRestoredReadingsAndInvariants(
+export function checkRestoredPositions(
   set: DrilledSet,
   { laws, sameIdentity }: Protocol,
   restoredReadings: readonly RestoredDatabaseReading[],

@@ -18,13 +18,13 @@ import { type DrillStepResult } from '../drill-results.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillCheck } from './contract.ts';
 import {
-  checkRestoredReadingsAndInvariants,
+  checkRestoredPositions,
   type DrilledSet,
   evaluateSetFindings,
   extractRestoredSnapshotReadings,
   type RestoredDatabaseReading,
 } from './evaluate.ts';
-import { createStepRecorder, requireDecidingStep, type Step, type StepRecorder } from './steps.ts';
+import { createStepRecorder, type RecordedStep, requireDecidingStep, type StepRecorder } from './steps.ts';
 
 export interface DrillCheckPorts {
   readonly vault: Vault;
@@ -106,9 +106,7 @@ async function runRestoreChecks(
       return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
   }
-  await steps.run('check positions and identity', clock.now(), async () =>
-    checkRestoredReadingsAndInvariants(set, protocol, read),
-  );
+  await steps.run('check positions and identity', clock.now(), async () => checkRestoredPositions(set, protocol, read));
 }
 
 /** Converts the `drill-open` result for a component. `isLeft` means that its files could not be opened. */
@@ -121,7 +119,7 @@ function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
   };
   if (outcome === 'passed' || outcome === 'failed')
     return { isLeft: false, step: { name, milliseconds, outcome, text } };
-  const step: Step = { name, milliseconds, outcome: 'unknown', text: `not opened: ${text}` };
+  const step: RecordedStep = { name, milliseconds, outcome: 'unknown', text: `not opened: ${text}` };
   return { isLeft: outcome === 'unopened', step };
 }
 

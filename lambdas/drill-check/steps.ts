@@ -2,17 +2,17 @@ import type { Clock } from '../../src/core/ports.ts';
 import { type DrillRecord, findFirstWorstOrLastStep } from '../../src/core/sets/drill.ts';
 import { type DrillStepResult, toStepResultOrRethrow } from '../drill-results.ts';
 
-export type Step = DrillRecord['steps'][number];
+export type RecordedStep = DrillRecord['steps'][number];
 
 /** Runs the steps of a drill and collects their results. */
 export interface StepRecorder {
-  readonly all: readonly Step[];
+  readonly all: readonly RecordedStep[];
   /** Runs a step and measures its duration from `since`. Skipped if an earlier step did not pass. */
   run(name: string, since: Date, work: () => Promise<DrillStepResult>): Promise<void>;
 }
 
 export function createStepRecorder(clock: Clock): StepRecorder {
-  const all: Step[] = [];
+  const all: RecordedStep[] = [];
   return {
     all,
     run: async (name, since, work) => {
@@ -24,7 +24,7 @@ export function createStepRecorder(clock: Clock): StepRecorder {
 }
 
 /** Returns the step that determines the drill's outcome. Throws if there are no steps. */
-export function requireDecidingStep(steps: readonly Step[]): Step {
+export function requireDecidingStep(steps: readonly RecordedStep[]): RecordedStep {
   const step = findFirstWorstOrLastStep(steps);
   if (step === undefined) throw new TypeError('a restore test has at least one step');
   return step;

@@ -9,7 +9,7 @@ import { WrongIdentity } from '../../src/io/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
 import { type SetVerification, verifyBackupContents } from '../../src/vault/sets/verify-set.ts';
-import { readPositionsAndCompareWithReceipt } from '../../src/vault/verify/deep.ts';
+import { verifyArtifactPositions } from '../../src/vault/verify/deep.ts';
 import { verifyArtifactWithoutDecrypting } from '../../src/vault/verify/verify-artifacts.ts';
 import { listArtifactsWithTheirChunks } from '../../src/vault/verify-chunks.ts';
 import { toStepResultOrRethrow } from '../drill-results.ts';
@@ -92,7 +92,7 @@ async function verifyArtifactDecryptingIfAllowed(
     for (const { artifact } of files)
       findings.push(...(await verifyArtifactWithoutDecrypting(artifact, { vault, onBytes })));
   } else {
-    await readPositionsAndCompareWithReceipt(
+    await verifyArtifactPositions(
       componentArtifact,
       { ...verification, protocol },
       { vault, onBytes, ...(decrypt && { decrypt }) },

@@ -73,7 +73,7 @@ export async function run(
   const candidates = served
     .filter((status) => needsDeliveryCheckOrReadBack(status, now))
     .map(({ member }) => member.member);
-  const ended = await waitThenListIdleMembers(
+  const ended = await listMembersThatFinish(
     candidates.filter((id) => busy.has(id)),
     ports,
   );
@@ -95,7 +95,7 @@ function needsDeliveryCheckOrReadBack({ member, chains, readBack }: MemberSummar
 }
 
 /** Waits briefly, then returns the members whose execution has ended and so may have missed the newest files. */
-async function waitThenListIdleMembers(
+async function listMembersThatFinish(
   members: readonly MemberId[],
   { listBusyMembers, wait }: ListMembersPorts,
 ): Promise<MemberId[]> {

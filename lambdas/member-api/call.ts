@@ -38,7 +38,7 @@ export interface Call<R extends Route = Route> {
 }
 
 /** Implements one route, with the request and response types from its entry in `ROUTES`. */
-export type Handler<Id extends RouteId> = (
+export type RouteHandler<Id extends RouteId> = (
   call: Call<(typeof ROUTES)[Id]>,
   ports: ApiPorts,
 ) => Promise<z.infer<(typeof ROUTES)[Id]['answer']>>;

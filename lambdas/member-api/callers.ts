@@ -3,7 +3,7 @@ import type { ApiPorts } from './call.ts';
 import type { ApiEvent } from './contract.ts';
 
 /** Who signed a call, according to AWS. */
-export interface Caller {
+export interface AwsCaller {
   readonly account: string;
   readonly arn: string;
 }
@@ -12,7 +12,7 @@ export interface Caller {
 const MAX_ARN_LENGTH = 300;
 
 /** Returns undefined for an unsigned request. Trusts only API Gateway's identity, never data sent by the caller. */
-export function getCaller({ requestContext: { identity } }: ApiEvent): Caller | undefined {
+export function getCaller({ requestContext: { identity } }: ApiEvent): AwsCaller | undefined {
   const { accountId = null, userArn = null } = identity;
   if (accountId === null || userArn === null || userArn === '') return undefined;
   return { account: accountId, arn: userArn.slice(0, MAX_ARN_LENGTH) };
@@ -23,11 +23,11 @@ export function getCaller({ requestContext: { identity } }: ApiEvent): Caller | 
  * error, so callers cannot discover which members exist.
  */
 export function authorizeCaller(
-  caller: Caller | undefined,
+  caller: AwsCaller | undefined,
   allowedCallerKind: Route['who'],
   pathId: string,
   { operator, members }: ApiPorts,
-): Caller {
+): AwsCaller {
   if (caller === undefined) {
     const remedy = 'Sign it with Signature Version 4, for the service execute-api.';
     throw new ApiRefused('CallerUnknown', 'this call is not signed', remedy);

@@ -25,13 +25,13 @@ import {
   updateMember,
 } from '../../src/vault/members/members.ts';
 import { type ChainHeads, readChainHeads, readMemberStatusWithEstimate } from '../../src/vault/members/status.ts';
-import type { ApiPorts, Call, Handler } from './call.ts';
+import type { ApiPorts, Call, RouteHandler } from './call.ts';
 import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
 
 type MemberRoute = Exclude<MemberRouteId, 'getReceipts' | 'getProofs' | 'getHistory'>;
 
 /** The routes for a member's own entry in the registry. */
-export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
+export const memberHandlers: { readonly [Id in MemberRoute]: RouteHandler<Id> } = {
   getMember: async ({ id }, { vault, journal }) => {
     const member = await requireRegisteredMember(vault, id);
     // For a damaged chain the progress is unknown, so it is left out.
@@ -52,7 +52,7 @@ export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
   }),
   putDestination: async (call, ports) => {
     const destination = validateCallerOwnsDestination(call, ports);
-    const registry = await checkRateLimitAndGetRegistry(call, ports);
+    const registry = await openRegistryForChange(call, ports);
     return toMemberView(
       await registerDestination({ ...registry, permit: assertMayRegister }, call.id, destination, call.body.again),
     );
@@ -91,17 +91,14 @@ async function requireRegisteredMember(vault: ApiPorts['vault'], memberId: strin
   );
 }
 
-async function checkRateLimitAndGetRegistry(
-  { id, by }: Call,
-  { vault, clock, network }: ApiPorts,
-): Promise<RegistryPorts> {
+async function openRegistryForChange({ id, by }: Call, { vault, clock, network }: ApiPorts): Promise<RegistryPorts> {
   const registry = { vault, clock, network, by };
   await assertChangeRateLimit(registry, id);
   return registry;
 }
 
 async function applyMemberAction(call: Call, ports: ApiPorts, action: MemberAction): Promise<MemberView> {
-  return toMemberView((await updateMember(await checkRateLimitAndGetRegistry(call, ports), call.id, action)).value);
+  return toMemberView((await updateMember(await openRegistryForChange(call, ports), call.id, action)).value);
 }
 
 function toMemberView(member: Member): MemberView {

@@ -4,13 +4,13 @@ import { findObjectListedInManifest } from '../../src/vault/chain/listed-object.
 import { readActiveRunProgress } from '../../src/vault/chain/progress.ts';
 import { readNewestStoredSettings, updateChainSettings } from '../../src/vault/chain/settings.ts';
 import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
-import type { ApiPorts, Call, Handler } from './call.ts';
+import type { ApiPorts, Call, RouteHandler } from './call.ts';
 import { readHistoryPage } from './pages.ts';
 
 type NodeRoute = Extract<RouteId, 'getBackup' | 'putBackup' | 'patchBackup' | 'getNodeHistory' | 'getDownload'>;
 
 /** The routes for a chain's backup settings and its history. */
-export const nodeHandlers: { readonly [Id in NodeRoute]: Handler<Id> } = {
+export const nodeHandlers: { readonly [Id in NodeRoute]: RouteHandler<Id> } = {
   getBackup: ({ id }, ports) => readBackupSettingsAndProgress(id, ports),
   putBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
   patchBackup: (call, ports) => updateBackupSettings(call, call.body, ports),

@@ -14,7 +14,7 @@ import {
   readSignedDocuments,
 } from '../../src/vault/members/documents.ts';
 import { readMember } from '../../src/vault/members/members.ts';
-import type { ApiPorts, Handler } from './call.ts';
+import type { ApiPorts, RouteHandler } from './call.ts';
 import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
 
 /** Keeps a page, encoded as JSON, well below Lambda's 6 MB response limit. */
@@ -28,7 +28,7 @@ const READ_CONCURRENCY = 16;
 
 /** The routes that return documents of the vault, in numbered pages. */
 export const pageHandlers: {
-  readonly [Id in Extract<RouteId, 'getReceipts' | 'getProofs' | 'getHistory'>]: Handler<Id>;
+  readonly [Id in Extract<RouteId, 'getReceipts' | 'getProofs' | 'getHistory'>]: RouteHandler<Id>;
 } = {
   getReceipts: async ({ id, query: { after } }, { vault }) => {
     const { documents, next } = await readSignedDocumentPage(vault, RECEIPTS, id, after);

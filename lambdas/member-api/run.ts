@@ -16,16 +16,20 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { readMember } from '../../src/vault/members/members.ts';
 import { tryStartDeliveryExecution } from '../trigger-delivery.ts';
-import type { ApiPorts, Call, Handler } from './call.ts';
-import { authorizeCaller, type Caller, getCaller } from './callers.ts';
+import type { ApiPorts, Call, RouteHandler } from './call.ts';
+import { type AwsCaller, authorizeCaller, getCaller } from './callers.ts';
 import type { ApiEvent, memberApi } from './contract.ts';
 import { memberHandlers } from './member-handlers.ts';
 import { nodeHandlers } from './node-handlers.ts';
 import { pageHandlers } from './pages.ts';
 
-const HANDLERS: { readonly [Id in RouteId]: Handler<Id> } = { ...memberHandlers, ...pageHandlers, ...nodeHandlers };
+const HANDLERS: { readonly [Id in RouteId]: RouteHandler<Id> } = {
+  ...memberHandlers,
+  ...pageHandlers,
+  ...nodeHandlers,
+};
 
-type Env = { Bindings: { readonly caller: Caller | undefined } };
+type Env = { Bindings: { readonly caller: AwsCaller | undefined } };
 
 /** Handles one API request. Errors are returned as `{ error: { name, message, remedy } }`, not thrown. */
 export async function run(event: InputOf<typeof memberApi>, ports: ApiPorts): Promise<OutputOf<typeof memberApi>> {

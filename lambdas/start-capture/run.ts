@@ -76,7 +76,7 @@ async function selectSharedOrOwnCaptureOrder(
  * Returns the components that must be captured before this one. Throws if the run omits a required component, because
  * that could hide a predecessor.
  */
-function validateRolesAndGetPredecessors(
+function requirePredecessors(
   component: ComponentName,
   components: Run['components'],
   protocol: ProtocolOrdering,
@@ -99,7 +99,7 @@ async function requireFinishedPredecessors(
 ): Promise<StartReceipt['predecessors']> {
   const finished: StartReceipt['predecessors'] = [];
   const protocol = lookupProtocol(ticket.protocol);
-  for (const component of validateRolesAndGetPredecessors(ticket.component, components, protocol).toSorted()) {
+  for (const component of requirePredecessors(ticket.component, components, protocol).toSorted()) {
     const end = await readDocument(vault, getReceiptKey(ticket, component, 'end'), EndReceipt);
     if (end === undefined) {
       throw new PredecessorNotEnded(

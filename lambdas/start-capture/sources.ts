@@ -11,7 +11,7 @@ import { getComponentSecretName } from '../../src/core/sets/identities-secret.ts
 import type { Captured } from '../../src/core/sets/receipts.ts';
 import {
   type CaptureSource,
-  type DumpedDatabase,
+  type DumpCaptureSource,
   type FetchedSource,
   formatDumpAddress,
   type IdentitiesSource,
@@ -70,7 +70,7 @@ function createAbsentIdentitiesSource(source: KeptIdentities, deps: CaptureDeps)
   );
 }
 
-function createDumpSource(source: DumpedDatabase, { place, ecs, clock }: CaptureDeps): DeployedSource {
+function createDumpSource(source: DumpCaptureSource, { place, ecs, clock }: CaptureDeps): DeployedSource {
   const at = formatDumpAddress(source);
   const { database } = source;
   // Without a Fargate placement the source gets no `start`, so the run fails, saying that no Lambda can dump it.

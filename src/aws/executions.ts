@@ -10,8 +10,8 @@ import {
   StartExecutionCommand,
 } from '@aws-sdk/client-sfn';
 import {
+  type AwsEnvironment,
   buildStateMachineArn,
-  type Deployment,
   type EnteredState,
   type Execution,
   ExecutionNameTaken,
@@ -36,7 +36,7 @@ export const STEP_LIMITS = {
 const HISTORY_PAGE_SIZE = 100;
 
 export const createDeploymentExecutionsClient = (
-  deployment: Deployment,
+  deployment: AwsEnvironment,
   stateMachineName: string,
   settings: SFNClientConfig = {},
 ): Executions =>

@@ -39,18 +39,14 @@ export async function runCommandLine(args: readonly string[], given: CliDeps): P
     );
   });
   try {
-    return await runCommandAndPrintResult(args, deps, abort.signal);
+    return await executeCommand(args, deps, abort.signal);
   } finally {
     clearTimeout(reported);
     stopListening();
   }
 }
 
-async function runCommandAndPrintResult(
-  args: readonly string[],
-  deps: CliDeps,
-  signal: AbortSignal,
-): Promise<ExitCode> {
+async function executeCommand(args: readonly string[], deps: CliDeps, signal: AbortSignal): Promise<ExitCode> {
   let flags = peekGlobalFlags(args);
   let result: CommandResult | undefined;
   const parser = createProgram({ version: deps.version, streams: deps, json: flags.json }, async (parsed, handler) => {
@@ -65,7 +61,7 @@ async function runCommandAndPrintResult(
   try {
     await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });
   } catch (error) {
-    return printFailureAndGetExitCode(error, parser, createScreen(deps, flags), signal);
+    return reportFailure(error, parser, createScreen(deps, flags), signal);
   }
   if (result === undefined) return 0;
   deps.onResult?.(result);
@@ -84,12 +80,7 @@ const peekGlobalFlags = (args: readonly string[]): GlobalFlags => ({
 const rewriteHelpCommand = ([first, ...rest]: readonly string[]): string[] =>
   first === 'help' ? [...rest, '--help'] : [...(first === undefined ? [] : [first]), ...rest];
 
-function printFailureAndGetExitCode(
-  error: unknown,
-  parser: Command,
-  { failure }: Screen,
-  signal: AbortSignal,
-): ExitCode {
+function reportFailure(error: unknown, parser: Command, { failure }: Screen, signal: AbortSignal): ExitCode {
   // Commander also throws for help and version.
   if (error instanceof CommanderError && error.exitCode === 0) return 0;
   const reported = toAbortReasonOrUsageError(error, parser, signal);

@@ -6,7 +6,7 @@ import { isChainNode } from './order.ts';
 import { parseConfig } from './parse.ts';
 import { createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
-import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
+import { type ConfigProblem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
 /** Placeholders for what a deployment does not need, because a stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
@@ -36,7 +36,7 @@ export function parseConfigForCdkDeploy(file: string, text: string): Config {
 }
 
 /** Finds intervals that `serve` supports but EventBridge does not. A ledger's default interval suits both. */
-const findNonCronIntervalProblems = ({ nodes }: Config, sourceMap: SourceMap): Problem[] =>
+const findNonCronIntervalProblems = ({ nodes }: Config, sourceMap: SourceMap): ConfigProblem[] =>
   nodes.flatMap((node, index) => {
     if (isChainNode(node) || node.every === undefined) return [];
     try {

@@ -8,7 +8,7 @@ import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } 
 import { listChainCompanionNodes } from './payloads.ts';
 import { createProblem } from './problems.ts';
 import type { SourceMap } from './source-map.ts';
-import { type Path, type Problem } from './source-map.ts';
+import { type ConfigProblem, type Path } from './source-map.ts';
 import {
   type ConfiguredComponent,
   findQuiescedDatabasesWithoutPositions,
@@ -61,7 +61,7 @@ export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 export function findNodeNameAndTopologyProblems(
   { nodes }: { readonly nodes: readonly AnyNode[] },
   sourceMap: SourceMap,
-): Problem[] {
+): ConfigProblem[] {
   const names = nodes.map(({ name }) => name);
   const reservedNames = listChainCompanionNodes({ nodes }).map(({ name }) => name);
   return nodes.flatMap((node, index) => {
@@ -92,7 +92,7 @@ function findPgBackRestProblems(
   earlier: readonly AnyNode[],
   path: Path,
   sourceMap: SourceMap,
-): Problem[] {
+): ConfigProblem[] {
   const taken = earlier.filter(isSetNode).flatMap(({ components }) => Object.values(components).map(getStanzaKey));
   const stops = getSetLedger(node.protocol).writers?.(node) !== undefined;
   return Object.entries(node.components).flatMap(([component, each]) => {
@@ -117,7 +117,7 @@ function findPgBackRestProblems(
   });
 }
 
-function findComponentProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
+function findComponentProblems(node: SetNode, path: Path, sourceMap: SourceMap): ConfigProblem[] {
   const components = getComponents(node, path);
   const protocol = getProtocol(node.protocol);
   const conflict = findFirstCaptureOrderConflict(components, protocol, getQuiesceStatus(node));

@@ -6,17 +6,17 @@ import { describeSizeLimitIssue } from './bounds.ts';
 import { findNodeNameAndTopologyProblems } from './order.ts';
 import { MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
-import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
+import { type ConfigProblem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
 /** The config is invalid. Has its problems, in the order of the file. */
 export class ConfigInvalid extends LedgerholdError {
   override readonly name = 'ConfigInvalid';
   readonly kind = 'usage';
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
   /** The message, line by line. */
   readonly lines: readonly string[];
 
-  constructor(file: string, problems: readonly Problem[], options?: ErrorOptions) {
+  constructor(file: string, problems: readonly ConfigProblem[], options?: ErrorOptions) {
     const remedy = 'Correct these lines. Nothing was called or changed.';
     const lines = [
       `${file} has ${problems.length === MAX_PROBLEMS ? 'at least ' : ''}${formatCount(problems.length, 'problem')}:`,
@@ -29,7 +29,7 @@ export class ConfigInvalid extends LedgerholdError {
 }
 
 /** `file:line:column path: message (it says value; did you mean nearest?)`. */
-export function formatProblem({ file, line, column, path, value, message, nearest }: Problem): string {
+export function formatProblem({ file, line, column, path, value, message, nearest }: ConfigProblem): string {
   const valueHint = value === undefined ? [] : [`it says ${value}`];
   const suggestion = nearest === undefined ? [] : [`did you mean ${nearest}?`];
   const hints = [...valueHint, ...suggestion].join('; ');
@@ -40,7 +40,7 @@ interface ParseOptions {
   /** Default values for top-level keys that the file may omit. */
   readonly defaults?: Partial<Record<keyof Config, unknown>>;
   /** Extra validation for this particular use of the config. */
-  readonly validate?: (config: Config, sourceMap: SourceMap) => readonly Problem[];
+  readonly validate?: (config: Config, sourceMap: SourceMap) => readonly ConfigProblem[];
 }
 
 /** Parses a config. Throws `ConfigInvalid` with all problems. Makes no call and reads no secret. */
@@ -66,7 +66,7 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
 }
 
 /** `cdk deploy` creates the vault and its keys, so the message for these missing sections points to its outputs. */
-const addCdkOutputsHintIfMissing = (problem: Problem): Problem =>
+const addCdkOutputsHintIfMissing = (problem: ConfigProblem): ConfigProblem =>
   ['vault', 'signing', 'encryption'].includes(problem.path) && problem.message === MISSING
     ? { ...problem, message: `${MISSING}: after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it` }
     : problem;

@@ -1,6 +1,6 @@
 import { ConfigInvalid } from './parse.ts';
 import { createProblem } from './problems.ts';
-import { type Path, type Problem, parseWithSourceMap } from './source-map.ts';
+import { type ConfigProblem, type Path, parseWithSourceMap } from './source-map.ts';
 
 /** How the examples mark a value to replace, such as `put-your-host-here` or `PUT_YOUR_VARIABLE_HERE`. */
 const MARKED = String.raw`\bput[-_](?:your|the|a)[-_][\w-]+[-_]here\b`;
@@ -27,7 +27,7 @@ export function assertNoPlaceholders(
 }
 
 /** The values that are still placeholders. Comments do not count. */
-export function findPlaceholders(file: string, text: string, { isBeforeDeploy = false } = {}): Problem[] {
+export function findPlaceholders(file: string, text: string, { isBeforeDeploy = false } = {}): ConfigProblem[] {
   if (!PLACEHOLDER.test(text)) return [];
   const sourceMap = parseWithSourceMap(file, text);
   const isOnAws = sourceMap.getValue(['aws']) !== undefined;

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { findNearestWord } from '../core/nearest.ts';
 import type { SourceMap } from './source-map.ts';
-import { type Path, type Problem } from './source-map.ts';
+import { type ConfigProblem, type Path } from './source-map.ts';
 
 /** The message for a required key that is absent. */
 export const MISSING = 'is missing';
@@ -22,7 +22,7 @@ interface Finding {
 export const MAX_PROBLEMS = 200;
 
 /** The first problems from zod, in the order of the file. */
-export function toProblems(error: z.ZodError, sourceMap: SourceMap): Problem[] {
+export function toProblems(error: z.ZodError, sourceMap: SourceMap): ConfigProblem[] {
   return dropIssuesCausedByWrongType(error.issues as Issue[])
     .flatMap((issue) => toFindings(issue, [], sourceMap))
     .slice(0, MAX_PROBLEMS)
@@ -37,10 +37,17 @@ function dropIssuesCausedByWrongType(issues: readonly Issue[]): readonly Issue[]
 }
 
 /** Makes a problem that the schema does not find. `atKey`: at the key instead of the value. */
-export const createProblem = (path: Path, message: string, sourceMap: SourceMap, { atKey = false } = {}): Problem =>
-  toProblemWithPosition({ path, message, atKey }, sourceMap);
+export const createProblem = (
+  path: Path,
+  message: string,
+  sourceMap: SourceMap,
+  { atKey = false } = {},
+): ConfigProblem => toProblemWithPosition({ path, message, atKey }, sourceMap);
 
-function toProblemWithPosition({ path, message, candidates, word, atKey }: Finding, sourceMap: SourceMap): Problem {
+function toProblemWithPosition(
+  { path, message, candidates, word, atKey }: Finding,
+  sourceMap: SourceMap,
+): ConfigProblem {
   const value = atKey === true ? undefined : sourceMap.formatValue(path);
   const suggestion = candidates === undefined || word === undefined ? undefined : findNearestWord(word, candidates);
   return {

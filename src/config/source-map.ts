@@ -5,7 +5,7 @@ import { parseYamlDocument } from './yaml-document.ts';
 export type Path = readonly (string | number)[];
 
 /** A problem in a config, with its position and a suggestion. */
-export interface Problem {
+export interface ConfigProblem {
   readonly file: string;
   /** Counted from 1. */
   readonly line: number;
@@ -24,7 +24,7 @@ export interface SourceMap {
   readonly file: string;
   readonly root: unknown;
   /** Problems with the text itself, such as invalid YAML or a repeated key. */
-  readonly syntax: readonly Problem[];
+  readonly syntax: readonly ConfigProblem[];
   getValue(path: Path): unknown;
   /** The value as JSON, with at most 60 characters. Undefined if it is missing, an object, or could be a secret. */
   formatValue(path: Path): string | undefined;

@@ -111,8 +111,10 @@ const Fail = z
     error: 'must say its error and its cause, each in one way',
   });
 
-export type State = z.infer<typeof Task | typeof MapState | typeof Choice | typeof Wait | typeof Succeed | typeof Fail>;
-export type States = Readonly<Record<string, State>>;
+export type AslState = z.infer<
+  typeof Task | typeof MapState | typeof Choice | typeof Wait | typeof Succeed | typeof Fail
+>;
+export type States = Readonly<Record<string, AslState>>;
 
 const States: z.ZodType<States> = z.record(
   z.string().max(80),
@@ -171,7 +173,7 @@ function findTransitionErrors(states: States, startAt: string): string[] {
 }
 
 /** The states that can follow a state, also through its catchers. Does not look into a Map's items. */
-export function listSuccessors(state: State): string[] {
+export function listSuccessors(state: AslState): string[] {
   const caught = 'Catch' in state ? (state.Catch ?? []).map(({ Next }) => Next) : [];
   if (state.Type === 'Choice') return [...state.Choices.map(({ Next }) => Next), state.Default];
   return 'Next' in state && state.Next !== undefined ? [state.Next, ...caught] : caught;

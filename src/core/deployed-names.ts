@@ -126,13 +126,13 @@ export const getSnapshotPrefix = (network: string, node?: string): string =>
 const prefixNameWithLength = (name: string): string => `${name.length}-${name}-`;
 
 /** The fields that make up the name and the tags of an attempt's snapshot. */
-export type Attempt = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'component'>;
+export type CaptureAttempt = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'component'>;
 
 /**
  * Identifies one attempt's snapshot, the same at every call. A slot may have characters that RDS does not allow, so 16
  * digits of its SHA-256 are used. At most 255 characters, which RDS allows for the name of an instance's snapshot.
  */
-export function buildSnapshotId({ network, node, slot, fence, component }: Attempt, digest: Digest): string {
+export function buildSnapshotId({ network, node, slot, fence, component }: CaptureAttempt, digest: Digest): string {
   const slotDigest = digest(new TextEncoder().encode(slot)).slice(0, 16);
   return `${getSnapshotPrefix(network, node)}${component}-${slotDigest}-${fence}`;
 }
@@ -151,7 +151,7 @@ export function getClusterSnapshotPrefix(network: string, node: string): string 
 }
 
 /** The name of a snapshot in RDS: its id. If that is too long for a cluster, a digest of the id follows the prefix. */
-export function buildSnapshotName(kind: SnapshotKind, attempt: Attempt, digest: Digest): string {
+export function buildSnapshotName(kind: SnapshotKind, attempt: CaptureAttempt, digest: Digest): string {
   const id = buildSnapshotId(attempt, digest);
   if (kind === 'instance' || id.length <= MAX_CLUSTER_SNAPSHOT_NAME_LENGTH) return id;
   const prefix = getClusterSnapshotPrefix(attempt.network, attempt.node);

@@ -2,7 +2,7 @@ import { defineError, type ErrorKind, LedgerholdError } from './errors.ts';
 import { getRegionPartition } from './partitions.ts';
 
 /** Where a network is deployed. */
-export interface Deployment {
+export interface AwsEnvironment {
   readonly account: string;
   readonly region: string;
 }
@@ -45,11 +45,11 @@ export interface Executions {
 }
 
 /** `arn:aws:states:…`. The Region decides the partition. */
-export function buildStateMachineArn({ account, region }: Deployment, name: string): string {
+export function buildStateMachineArn({ account, region }: AwsEnvironment, name: string): string {
   return `arn:${getRegionPartition(region)}:states:${region}:${account}:stateMachine:${name}`;
 }
 
-export const buildExecutionArn = (deployment: Deployment, machine: string, name: string): string =>
+export const buildExecutionArn = (deployment: AwsEnvironment, machine: string, name: string): string =>
   `${buildStateMachineArn(deployment, machine).replace(':stateMachine:', ':execution:')}:${name}`;
 
 /** Whether a lease is held by an execution on AWS, and not by a process. */

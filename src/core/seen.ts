@@ -10,7 +10,7 @@ export type Seal = z.infer<typeof Seal>;
 const Kind = z.enum(['chain', 'sets']);
 
 /** The known manifests of one log, in ascending order. Empty if none could be verified. */
-export interface ManifestLog {
+export interface SeenLog {
   readonly kind: z.infer<typeof Kind>;
   readonly node: string;
   readonly seals: readonly Seal[];
@@ -40,14 +40,14 @@ export const Seen = z.strictObject({
 });
 export type Seen = z.infer<typeof Seen>;
 
-const getLatestManifestRef = ({ seals }: Pick<ManifestLog, 'seals'>): Seal | undefined => seals.at(-1);
-const findMatchingLog = <T extends Pick<ManifestLog, 'kind' | 'node'>>(
+const getLatestManifestRef = ({ seals }: Pick<SeenLog, 'seals'>): Seal | undefined => seals.at(-1);
+const findMatchingLog = <T extends Pick<SeenLog, 'kind' | 'node'>>(
   logs: readonly T[],
-  wantedLog: Pick<ManifestLog, 'kind' | 'node'>,
+  wantedLog: Pick<SeenLog, 'kind' | 'node'>,
 ) => logs.find((each) => getLogName(each) === getLogName(wantedLog));
 
 /** Converts the vault's manifest logs into the record that the next verification compares with. */
-export const buildSeenRecord = (network: NetworkName, localLogs: readonly ManifestLog[], verifiedAt: Instant): Seen =>
+export const buildSeenRecord = (network: NetworkName, localLogs: readonly SeenLog[], verifiedAt: Instant): Seen =>
   Seen.parse({
     format: 'ledgerhold/seen/1',
     network,
@@ -75,7 +75,7 @@ export function mergeSeenRecords(previousRecord: Seen | undefined, currentRecord
 export function verifyNoRollbackOrFork(
   seen: Seen,
   network: string | undefined,
-  localLogs: readonly ManifestLog[],
+  localLogs: readonly SeenLog[],
 ): Finding[] {
   const other = verifyNoFork(seen, network, localLogs);
   if (other.some(({ code }) => code === 'NETWORK_CHANGED')) return other;
@@ -83,7 +83,7 @@ export function verifyNoRollbackOrFork(
 }
 
 /** Like `verifyNoRollbackOrFork`, but allows the vault to have fewer manifests. */
-export function verifyNoFork(seen: Seen, network: string | undefined, localLogs: readonly ManifestLog[]): Finding[] {
+export function verifyNoFork(seen: Seen, network: string | undefined, localLogs: readonly SeenLog[]): Finding[] {
   if (network !== undefined && network !== seen.network) {
     const text = `network ${seen.network} was seen here before, but now it is ${network}: this is another vault, or another file of seen manifests`;
     return [createViolation('NETWORK_CHANGED', 'format.json', text)];
@@ -93,7 +93,7 @@ export function verifyNoFork(seen: Seen, network: string | undefined, localLogs:
   );
 }
 
-function findRollback(previouslySeenLog: Seen['chains'][number], local: ManifestLog | undefined): Finding[] {
+function findRollback(previouslySeenLog: Seen['chains'][number], local: SeenLog | undefined): Finding[] {
   const last = getLatestManifestRef(previouslySeenLog);
   const now = local && getLatestManifestRef(local);
   if (last === undefined || (now?.seq ?? 0) >= last.seq) return [];
@@ -108,10 +108,10 @@ function findRollback(previouslySeenLog: Seen['chains'][number], local: Manifest
  */
 export function compareManifestLogs(
   remoteLocation: string,
-  remoteLogs: readonly ManifestLog[],
-  localLogs: readonly ManifestLog[],
+  remoteLogs: readonly SeenLog[],
+  localLogs: readonly SeenLog[],
 ): Finding[] {
-  const isChainLog = ({ kind }: ManifestLog): boolean => kind === 'chain';
+  const isChainLog = ({ kind }: SeenLog): boolean => kind === 'chain';
   const missing = localLogs.filter((local) => isChainLog(local) && findMatchingLog(remoteLogs, local) === undefined);
   return [
     ...remoteLogs
@@ -123,7 +123,7 @@ export function compareManifestLogs(
   ];
 }
 
-function compareManifestLog(remoteLocation: string, remoteLog: ManifestLog, local: ManifestLog | undefined): Finding[] {
+function compareManifestLog(remoteLocation: string, remoteLog: SeenLog, local: SeenLog | undefined): Finding[] {
   const fork = findFork(remoteLog, local, `at ${remoteLocation}`);
   const localSeq = (local && getLatestManifestRef(local)?.seq) ?? 0;
   const remoteSeq = getLatestManifestRef(remoteLog)?.seq;
@@ -135,7 +135,7 @@ function compareManifestLog(remoteLocation: string, remoteLog: ManifestLog, loca
   return [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH', about: `${getLogName(remoteLog)}/manifests/`, text }];
 }
 
-function findFork(remoteLog: ManifestLog, local: ManifestLog | undefined, remoteDescription: string): Finding[] {
+function findFork(remoteLog: SeenLog, local: SeenLog | undefined, remoteDescription: string): Finding[] {
   const known = new Map(local?.seals.map(({ seq, sha256 }) => [seq, sha256]));
   const differs = remoteLog.seals.find(({ seq, sha256 }) => known.has(seq) && known.get(seq) !== sha256);
   if (differs === undefined) return [];

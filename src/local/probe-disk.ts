@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { link, lstat, open, readlink, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { VaultUnfit } from '../core/vault.ts';
+import { succeeds } from '../io/async/succeeds.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { findNearestExistingPath } from './disk.ts';
 import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
@@ -55,21 +56,11 @@ async function createEmptyFile(path: string): Promise<void> {
 }
 
 /** Whether the file system accepts this file name. */
-const canCreateFile = (path: string): Promise<boolean> =>
-  createEmptyFile(path)
-    .then(() => unlink(path))
-    .then(
-      () => true,
-      () => false,
-    );
+const canCreateFile = (path: string): Promise<boolean> => succeeds(createEmptyFile(path).then(() => unlink(path)));
 
 /** Checks that hard links work and never replace an existing file, which a vault relies on to write each file once. */
 async function assertHardLinksWork(folder: string, probeFilePath: string, probeLinkPath: string): Promise<void> {
-  const tryCreateHardLink = () =>
-    link(probeFilePath, probeLinkPath).then(
-      () => true,
-      () => false,
-    );
+  const tryCreateHardLink = () => succeeds(link(probeFilePath, probeLinkPath));
   await translateDiskErrors(folder, createEmptyFile(probeFilePath));
   try {
     if (!(await tryCreateHardLink()) || (await tryCreateHardLink())) throw createNoHardLinksError(folder);

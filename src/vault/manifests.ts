@@ -45,14 +45,10 @@ export const listConfiguredAndStoredChains = async (vault: Vault, configured: re
   ...new Set([...configured, ...(await listVaultSubfolderNames(vault, 'chain'))]),
 ];
 
-/** Numbers of a node's manifests, ascending. */
-export async function listManifestSeqs(vault: Vault, node: string): Promise<number[]> {
-  const seqs: number[] = [];
-  for await (const { key } of vault.list(getManifestsPrefix(node))) {
-    const seq = parseKeyNumber(key);
-    if (seq !== undefined) seqs.push(seq);
-  }
-  return seqs;
+/** Numbers of a node's manifests, ascending. With `after`, only the higher ones. */
+export async function listManifestSeqs(vault: Vault, node: string, after?: number): Promise<number[]> {
+  const keys = vault.list(getManifestsPrefix(node), after === undefined ? undefined : getManifestKey(node, after));
+  return (await Array.fromAsync(keys)).flatMap(({ key }) => parseKeyNumber(key) ?? []);
 }
 
 /** Number of the newest manifest; 0 if there is none. */

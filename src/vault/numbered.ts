@@ -3,7 +3,7 @@ import type { Vault } from '../core/vault.ts';
 import { parseKeyNumber } from './layout.ts';
 
 /** Documents that are numbered from 1 under one prefix, such as a node's manifests. */
-interface NumberedKeys {
+export interface NumberedKeys {
   readonly prefix: string;
   readonly keyOf: (n: number) => string;
 }

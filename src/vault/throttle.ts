@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** A clock. Tests use one that does not wait. */
-export interface Timer {
+export interface ThrottleClock {
   /** Monotonic, in milliseconds. */
   now(): number;
   wait(milliseconds: number, signal?: AbortSignal): Promise<void>;
 }
 
-const REAL_TIME: Timer = {
+const REAL_TIME: ThrottleClock = {
   now: () => performance.now(),
   wait: (milliseconds, signal) => sleep(milliseconds, undefined, signal === undefined ? {} : { signal }),
 };
@@ -20,7 +20,7 @@ export async function* throttleStream(
   source: AsyncIterable<Uint8Array>,
   bytesPerSecond: number,
   signal?: AbortSignal,
-  timer: Timer = REAL_TIME,
+  timer: ThrottleClock = REAL_TIME,
 ): AsyncGenerator<Uint8Array, void> {
   const full = bytesPerSecond * BURST_SECONDS;
   let level = full;

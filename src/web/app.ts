@@ -6,13 +6,13 @@ import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
 import type { ConsoleService } from '../features/console/service.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { Assets } from './assets.ts';
-import type { Session } from './sessions.ts';
+import type { ConsoleSession } from './sessions.ts';
 
 /** A way to sign in. */
 export interface SignIn {
   /** Its own routes, and guards that refuse requests from other sites. */
   readonly routes: Hono;
-  findSession(c: Context): Session | undefined;
+  findSession(c: Context): ConsoleSession | undefined;
   /** Answers a request without a session. */
   refuseStranger(c: Context): Response;
   signOut(c: Context): void;
@@ -76,7 +76,7 @@ function getPathBelow(base: string, { url }: Request): string {
 
 /** `base`: the path of the console's public address, without a slash at its end. */
 export function createConsoleApp(service: ConsoleService, signIn: SignIn, assets: Assets, base = '') {
-  const app = new Hono<{ Variables: Session }>({ getPath: (request) => getPathBelow(base, request) });
+  const app = new Hono<{ Variables: ConsoleSession }>({ getPath: (request) => getPathBelow(base, request) });
   app.use(SECURE_HEADERS, limitBody, (c, next) => {
     c.header('cache-control', 'no-store');
     return next();

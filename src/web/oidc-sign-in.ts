@@ -1,7 +1,7 @@
 import { Hono, type Context as HonoContext } from 'hono';
 import { deleteCookie, getCookie, getSignedCookie, setCookie, setSignedCookie } from 'hono/cookie';
 import type { ConsoleConfig } from '../config/console.ts';
-import type { IdentityProvider } from '../features/console/people.ts';
+import type { SignInProvider } from '../features/console/people.ts';
 import { logProgress, logWarning } from '../features/serve/context.ts';
 import type { BaseContext } from '../features/shared/context.ts';
 import { describeError } from '../features/shared/describe-error.ts';
@@ -27,7 +27,7 @@ type Attempt = Challenge & { readonly view: string; readonly expiresAt: number }
 export function createOidcSignIn(
   ctx: Pick<BaseContext, 'clock' | 'report'>,
   { url, session = SESSION_SECONDS, claim }: ConsoleConfig,
-  provider: IdentityProvider,
+  provider: SignInProvider,
 ): SignIn {
   const { origin, protocol } = new URL(url);
   const base = getBasePath(url);

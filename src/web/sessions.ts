@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { Clock } from '../core/ports.ts';
 import type { PersonJson } from '../features/console/contract.ts';
 
-export interface Session {
+export interface ConsoleSession {
   /** Absent for whoever has started `ledgerhold console`. */
   readonly person?: PersonJson;
 }
@@ -10,9 +10,9 @@ export interface Session {
 /** Sessions are in memory, so a restart ends them all. */
 export interface Sessions {
   /** Returns the new session's token. */
-  open(session: Session): string;
+  open(session: ConsoleSession): string;
   /** Undefined if the token is wrong, or its session has ended. */
-  find(token: string): Session | undefined;
+  find(token: string): ConsoleSession | undefined;
   close(token: string): void;
 }
 
@@ -22,7 +22,7 @@ export const digestToken = (token: string): string => createHash('sha256').updat
 
 export function createSessions(clock: Clock, lifetimeSeconds: number): Sessions {
   const now = () => clock.now().getTime();
-  const open = new Map<string, Session & { readonly expiresAt: number }>();
+  const open = new Map<string, ConsoleSession & { readonly expiresAt: number }>();
   return {
     open(session) {
       for (const [digest, { expiresAt }] of open) if (expiresAt <= now()) open.delete(digest);

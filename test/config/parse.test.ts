@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import type { Problem } from '../../src/config/source-map.ts';
+import type { ConfigProblem } from '../../src/config/source-map.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
@@ -13,7 +13,7 @@ function changed(text: string, from: string, to: string): string {
   return text.replace(from, to);
 }
 
-function problemsOf(text: string): readonly Problem[] {
+function problemsOf(text: string): readonly ConfigProblem[] {
   try {
     parseConfig('ledgerhold.yaml', text);
   } catch (error) {

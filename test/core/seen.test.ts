@@ -3,11 +3,11 @@ import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
 import {
   buildSeenRecord,
   compareManifestLogs,
-  type ManifestLog,
   mergeSeenRecords,
   SEALS_REMEMBERED,
   type Seal,
   Seen,
+  type SeenLog,
   verifyNoFork,
   verifyNoRollbackOrFork,
 } from '../../src/core/seen.ts';
@@ -22,12 +22,12 @@ const seals = (to: number, { from = 1, turn = Number.POSITIVE_INFINITY } = {}): 
     seq: Seq.parse(seq),
     sha256: digest(seq, seq >= turn ? 2 : 1),
   }));
-const trail = (of: Seal[], node = 'consortium', kind: ManifestLog['kind'] = 'chain'): ManifestLog => ({
+const trail = (of: Seal[], node = 'consortium', kind: SeenLog['kind'] = 'chain'): SeenLog => ({
   kind,
   node,
   seals: of,
 });
-const seen = (...trails: ManifestLog[]): Seen => buildSeenRecord(acme, trails, at(1));
+const seen = (...trails: SeenLog[]): Seen => buildSeenRecord(acme, trails, at(1));
 const codes = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);
 
 describe('a member’s repeated verification', () => {
@@ -89,7 +89,7 @@ describe('the state that a verification saves', () => {
 });
 
 describe('comparing two members’ saved states', () => {
-  const compare = (theirs: ManifestLog[], ours: ManifestLog[]) => compareManifestLogs('there', theirs, ours);
+  const compare = (theirs: SeenLog[], ours: SeenLog[]) => compareManifestLogs('there', theirs, ours);
 
   test('comparing members reports nothing if they are equal, and otherwise names the one that is behind', () => {
     expect(compare([trail(seals(5))], [trail(seals(5))])).toEqual([]);

@@ -59,14 +59,14 @@ export const getBucketParams = ({ bucket, account }: MemberBucket) => ({
 });
 
 /** Parameters of a call about one object. Throws `InvalidKey`. */
-export function getObjectParams(target: MemberBucket, key: string) {
+export function getMemberObjectParams(target: MemberBucket, key: string) {
   assertValidKey(key);
   return { ...getBucketParams(target), Key: target.prefix + key };
 }
 
 /** Parameters for creating an object: encrypted as registered, without metadata, tags or ACL. */
-export const getNewObjectParams = (target: MemberBucket, key: string) => ({
-  ...getObjectParams(target, key),
+export const getNewMemberObjectParams = (target: MemberBucket, key: string) => ({
+  ...getMemberObjectParams(target, key),
   ...getEncryptionParams(target),
 });
 
@@ -94,11 +94,7 @@ export const toBase64Digest = ({ sha256 }: Pick<Deliverable, 'sha256'>): string 
  * Converts S3's response to a `Stored` result. Throws `MemberRefused` if S3 did not encrypt as requested. Pass `sent`
  * if the item was uploaded in one request together with its digest.
  */
-export function verifyResponseAndBuildWriteResult(
-  target: MemberBucket,
-  response: WriteResponse,
-  sent?: Deliverable,
-): Stored {
+export function parseWriteResponse(target: MemberBucket, response: WriteResponse, sent?: Deliverable): Stored {
   const { ChecksumCRC64NVME: crc64nvme, ChecksumCRC32: crc32, VersionId: versionId } = response;
   const encryption = requireRegisteredEncryption(target, response);
   return {

@@ -11,7 +11,13 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
 import { getHttpStatus } from '../s3/errors.ts';
-import { getBucketParams, getNewObjectParams, getObjectParams, type MemberBucket, toBase64Digest } from './bucket.ts';
+import {
+  getBucketParams,
+  getMemberObjectParams,
+  getNewMemberObjectParams,
+  type MemberBucket,
+  toBase64Digest,
+} from './bucket.ts';
 import { copyVaultObjectIfPresent } from './copy.ts';
 import { formatS3Error, translateMemberS3Error, withS3Retry } from './errors.ts';
 import { createBucketEmptiedFault, createExcessPermissionFault, createUnreachableFault } from './faults.ts';
@@ -58,9 +64,7 @@ export async function probeMemberBucketForFaults(
       ...(await probeServerSideCopy(target, options)),
     ];
     if (!wasSound && faults.length > 0) return faults;
-    return (await writeFirstCanariesAndDetectLoss(target, options))
-      ? [createBucketEmptiedFault(target), ...faults]
-      : faults;
+    return (await probeForLostCanaries(target, options)) ? [createBucketEmptiedFault(target), ...faults] : faults;
   } catch (error) {
     if (error instanceof MemberRefused) return [error.fault];
     // If the bucket worked before, a DNS failure is temporary. For a new bucket the Region may be wrong, which
@@ -84,9 +88,9 @@ async function probeForExcessPermissions(
 ): Promise<readonly MemberFault[]> {
   const testCanary = createTimestampedCanary(now);
   await writeCanary(target, testCanary, signal);
-  const object = getObjectParams(target, testCanary.key);
+  const object = getMemberObjectParams(target, testCanary.key);
   const overwriteRequest = {
-    ...getNewObjectParams(target, testCanary.key),
+    ...getNewMemberObjectParams(target, testCanary.key),
     Body: testCanary.bytes,
     ChecksumSHA256: toBase64Digest(testCanary),
   };
@@ -97,7 +101,7 @@ async function probeForExcessPermissions(
       probeOverwrite(target, new PutObjectCommand(overwriteRequest)),
     ),
     await attemptForbiddenOperation('DELETABLE', () => target.client.send(new DeleteObjectCommand(object))),
-    await attemptForbiddenOperation('WIDE_OPEN', () => startAndAbortUploadOutsidePrefix(target)),
+    await attemptForbiddenOperation('WIDE_OPEN', () => probeWriteOutsidePrefix(target)),
   ];
   return faults.filter((fault) => fault !== undefined);
 }
@@ -125,10 +129,7 @@ async function probeServerSideCopy(
  * Writes the first-check canaries, and returns true if one was missing although an earlier check wrote it. Stops at the
  * first missing canary, so that the next check still finds one missing if this check's result is lost.
  */
-async function writeFirstCanariesAndDetectLoss(
-  target: MemberBucket,
-  { wasSound, signal }: CheckOptions,
-): Promise<boolean> {
+async function probeForLostCanaries(target: MemberBucket, { wasSound, signal }: CheckOptions): Promise<boolean> {
   for (const each of FIRST_CANARIES) {
     const { outcome } = await writeCanary(target, each, signal);
     if (wasSound && outcome === 'written') return true;
@@ -147,8 +148,8 @@ export function writeCanary(target: MemberBucket, item: Canary, signal = AbortSi
 }
 
 /** Starting a multipart upload requires write permission but creates no object. */
-async function startAndAbortUploadOutsidePrefix(target: MemberBucket): Promise<void> {
-  const outside = { ...getNewObjectParams(target, 'x'), Key: getKeyOutsidePrefix(target.prefix) };
+async function probeWriteOutsidePrefix(target: MemberBucket): Promise<void> {
+  const outside = { ...getNewMemberObjectParams(target, 'x'), Key: getKeyOutsidePrefix(target.prefix) };
   const { UploadId } = await target.client.send(new CreateMultipartUploadCommand(outside));
   const upload = { ...getBucketParams(target), Key: outside.Key, UploadId };
   await target.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});

@@ -6,10 +6,10 @@ import { type Deliverable, MemberUnavailable, type Stored } from '../../core/mem
 import { awaitAllAndAbortOnFailure } from '../await-all.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
 import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';
-import { type Part, splitIntoParts } from '../s3/part-sizes.ts';
-import { getNewObjectParams, type MemberBucket, type PutRequest, toBase64Digest } from './bucket.ts';
+import { type PartRange, splitIntoParts } from '../s3/part-sizes.ts';
+import { getNewMemberObjectParams, type MemberBucket, type PutRequest, toBase64Digest } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
-import { completeUploadIfKeyAbsent, type Upload, withMultipartUpload } from './upload.ts';
+import { completeUploadIfKeyAbsent, type MemberUpload, withMultipartUpload } from './upload.ts';
 
 /** S3 copies the parts server-side, so eight concurrent copies use none of our bandwidth or memory. */
 const PART_CONCURRENCY = 8;
@@ -94,7 +94,7 @@ async function copyViaMultipartUpload(
   { item, signal }: PutRequest,
 ): Promise<Stored> {
   const checksumParams = { ChecksumAlgorithm: 'CRC64NVME', ChecksumType: 'FULL_OBJECT' } as const;
-  const begin = new CreateMultipartUploadCommand({ ...getNewObjectParams(target, item.key), ...checksumParams });
+  const begin = new CreateMultipartUploadCommand({ ...getNewMemberObjectParams(target, item.key), ...checksumParams });
   const timeout = target.copyWithin === undefined ? undefined : AbortSignal.timeout(target.copyWithin);
   return withMultipartUpload(target, begin, signal, async (upload) => {
     const failed = new AbortController();
@@ -120,7 +120,7 @@ const createCopyTimeoutError = ({ url, copyWithin = 0 }: MemberBucket, { key, si
 async function copyPart(
   target: MemberBucket,
   source: CopySource,
-  { upload, part }: { readonly upload: Upload; readonly part: Part },
+  { upload, part }: { readonly upload: MemberUpload; readonly part: PartRange },
   signal: AbortSignal,
 ) {
   const PartNumber = part.number;

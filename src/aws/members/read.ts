@@ -2,7 +2,7 @@ import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
-import { getObjectParams, type MemberBucket } from './bucket.ts';
+import { getMemberObjectParams, type MemberBucket } from './bucket.ts';
 import { createTimestampedCanary, writeCanary } from './check.ts';
 import { formatS3Error, translateMemberS3Error, withS3Retry } from './errors.ts';
 
@@ -17,7 +17,7 @@ export async function streamMemberObjectIfReadable(
 ): Promise<AsyncIterable<Uint8Array> | undefined> {
   try {
     const sendGetObject = () =>
-      target.client.send(new GetObjectCommand(getObjectParams(target, key)), { abortSignal: signal });
+      target.client.send(new GetObjectCommand(getMemberObjectParams(target, key)), { abortSignal: signal });
     const { Body } = await withS3Retry(target, signal, sendGetObject);
     // In Node the SDK's body is a stream of buffers; its type also covers browsers.
     return translateStreamErrors(target, Body as unknown as AsyncIterable<Uint8Array>, signal);

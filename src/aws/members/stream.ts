@@ -3,14 +3,14 @@ import { Readable } from 'node:stream';
 import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
 import { createChangedObjectError, type Deliverable, type Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus } from '../s3/errors.ts';
-import { type Part, splitAndUploadParts } from '../s3/multipart.ts';
+import { splitAndUploadParts, type UploadedPart } from '../s3/multipart.ts';
 import { MAX_PARTS } from '../s3/part-sizes.ts';
 import {
-  getNewObjectParams,
+  getNewMemberObjectParams,
   type MemberBucket,
   type PutRequest,
+  parseWriteResponse,
   toBase64Digest,
-  verifyResponseAndBuildWriteResult,
 } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
 import { completeUploadIfKeyAbsent, withMultipartUpload } from './upload.ts';
@@ -66,12 +66,16 @@ async function uploadInOneRequest(
   // Only prevents an unhandled `error` event: body errors reach the caller by aborting the upload request.
   stream.on('error', () => {});
   try {
-    const object = { ...getNewObjectParams(target, item.key), ChecksumSHA256: toBase64Digest(item), IfNoneMatch: '*' };
+    const object = {
+      ...getNewMemberObjectParams(target, item.key),
+      ChecksumSHA256: toBase64Digest(item),
+      IfNoneMatch: '*',
+    };
     const command = addContentSha256Header(
       new PutObjectCommand({ ...object, Body: stream, ContentLength: item.size }),
       item,
     );
-    return verifyResponseAndBuildWriteResult(
+    return parseWriteResponse(
       target,
       await target.client.send(command, { abortSignal: uploadAbortController.signal }),
       item,
@@ -125,12 +129,12 @@ async function* verifyBodyStream(
 async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest, body: Body): Promise<Stored> {
   const length = Math.min(item.size, Math.max(PART_BYTES, Math.ceil(item.size / MAX_PARTS)));
   const begin = new CreateMultipartUploadCommand({
-    ...getNewObjectParams(target, item.key),
+    ...getNewMemberObjectParams(target, item.key),
     ChecksumAlgorithm: 'CRC32',
     ...FULL_OBJECT_CHECKSUM,
   });
   return withMultipartUpload(target, begin, signal, async (upload) => {
-    const uploadPartWithRetry = (part: Part, stopSignal: AbortSignal) => {
+    const uploadPartWithRetry = (part: UploadedPart, stopSignal: AbortSignal) => {
       const request = new UploadPartCommand({ ...upload.at, ...part });
       return withS3Retry(target, stopSignal, () => target.client.send(request, { abortSignal: stopSignal }));
     };

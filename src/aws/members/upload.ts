@@ -7,11 +7,11 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
-import { type MemberBucket, requireRegisteredEncryption, verifyResponseAndBuildWriteResult } from './bucket.ts';
+import { type MemberBucket, parseWriteResponse, requireRegisteredEncryption } from './bucket.ts';
 import { isRetryableS3Error, withS3Retry } from './errors.ts';
 
 /** A multipart upload in progress. The object is not visible yet. */
-export interface Upload {
+export interface MemberUpload {
   /** Parameters that identify the upload in every call. */
   readonly at: { Bucket: string; Key: string; ExpectedBucketOwner: string; UploadId: string | undefined };
   /** The encryption that S3 will apply to the object. */
@@ -23,7 +23,7 @@ export const withMultipartUpload = (
   target: MemberBucket,
   createUploadCommand: CreateMultipartUploadCommand,
   signal: AbortSignal,
-  work: (upload: Upload) => Promise<Stored>,
+  work: (upload: MemberUpload) => Promise<Stored>,
 ): Promise<Stored> =>
   withS3Retry(
     target,
@@ -42,7 +42,7 @@ async function runMultipartUploadOnce(
   target: MemberBucket,
   createUploadCommand: CreateMultipartUploadCommand,
   signal: AbortSignal,
-  work: (upload: Upload) => Promise<Stored>,
+  work: (upload: MemberUpload) => Promise<Stored>,
 ): Promise<Stored> {
   const { Bucket = '', Key = '' } = createUploadCommand.input;
   const response = await withS3Retry(target, signal, () =>
@@ -65,7 +65,7 @@ async function runMultipartUploadOnce(
  */
 export async function completeUploadIfKeyAbsent(
   target: MemberBucket,
-  upload: Upload,
+  upload: MemberUpload,
   Parts: CompletedPart[],
   checksum: Pick<CompleteMultipartUploadCommandInput, 'ChecksumCRC32' | 'ChecksumType'> = {},
 ): Promise<Stored> {
@@ -82,7 +82,7 @@ export async function completeUploadIfKeyAbsent(
       sendCompleteRequest,
       (error) => isRetryableS3Error(error) && !isConditionalConflict(error),
     );
-    return verifyResponseAndBuildWriteResult(target, response);
+    return parseWriteResponse(target, response);
   } catch (error) {
     if (getHttpStatus(error) !== 412) throw error;
     const gone = await abortUploadAndCheckIfAlreadyGone(target, upload);
@@ -93,7 +93,7 @@ export async function completeUploadIfKeyAbsent(
 }
 
 /** Aborts an upload, and returns true if it was already gone. Never retries: a retry would see the first abort. */
-async function abortUploadAndCheckIfAlreadyGone(target: MemberBucket, { at }: Upload): Promise<boolean> {
+async function abortUploadAndCheckIfAlreadyGone(target: MemberBucket, { at }: MemberUpload): Promise<boolean> {
   try {
     await target.client.send(new AbortMultipartUploadCommand(at));
     return false;

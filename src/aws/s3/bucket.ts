@@ -1,6 +1,6 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
 import { assertValidKey, assertValidPrefix } from '../../vault/keys.ts';
-import { getUploadPartSize, type Part } from './part-sizes.ts';
+import { getUploadPartSize, type PartRange } from './part-sizes.ts';
 
 /** How long an object is locked against deletion and change. */
 export interface ObjectLock {
@@ -64,7 +64,7 @@ export interface CopySource {
  * has no range: "You can copy a range only if the source object is greater than 5 MB" (UploadPartCopy, S3 API
  * reference). Throws `InvalidKey`.
  */
-export function getCopySourceParams({ bucket, key, size, etag }: CopySource, { start, end }: Part) {
+export function getCopySourceParams({ bucket, key, size, etag }: CopySource, { start, end }: PartRange) {
   const { Bucket, Key, ExpectedBucketOwner: owner } = getObjectParams(bucket, key);
   return {
     CopySource: `${Bucket}/${Key.split('/').map(encodeURIComponent).join('/')}`,

@@ -7,6 +7,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { VaultUnfit } from '../../core/vault.ts';
+import { succeeds } from '../../io/async/succeeds.ts';
 import { createS3BucketContext, getListPrefix, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
 import { awaitS3AndTranslateErrors, getHttpStatus, isS3OrNetworkError } from './errors.ts';
@@ -14,8 +15,8 @@ import {
   abortUploadIgnoringErrors,
   beginUpload,
   getCompleteUploadParams,
-  type Part,
   splitAndUploadParts,
+  type UploadedPart,
 } from './multipart.ts';
 import { listObjects, statObject } from './read.ts';
 import { putObjectOnce } from './write.ts';
@@ -67,10 +68,7 @@ async function assertConditionalPutWorks(bucket: S3Bucket, body: Uint8Array): Pr
     const status = getHttpStatus((error as Error).cause);
     if (status !== 501 && status !== 400) throw error;
     const plain = new PutObjectCommand({ ...getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried'), Body: body });
-    const works = await bucket.client.send(plain).then(
-      () => true,
-      () => false,
-    );
+    const works = await succeeds(bucket.client.send(plain));
     throw works
       ? createVaultUnfitError(bucket, `has no conditional writes: it answers ${status} to If-None-Match`, error)
       : error;
@@ -88,7 +86,7 @@ async function uploadInPartsOnce(bucket: S3Bucket, key: string): Promise<boolean
   try {
     const upload = await beginUpload(bucket, key, writeId, signal);
     try {
-      const send = (part: Part) =>
+      const send = (part: UploadedPart) =>
         awaitS3AndTranslateErrors(bucket, bucket.client.send(new UploadPartCommand({ ...upload, ...part })));
       const sent = await splitAndUploadParts(body, () => 1024, signal, send);
       const complete = new CompleteMultipartUploadCommand(getCompleteUploadParams(upload, sent));

@@ -22,7 +22,7 @@ import {
   getCompleteUploadParams,
   type Upload,
 } from './multipart.ts';
-import { type Part, splitIntoParts } from './part-sizes.ts';
+import { type PartRange, splitIntoParts } from './part-sizes.ts';
 import { readObject } from './read.ts';
 import { findUnfinishedUpload } from './resume-upload.ts';
 
@@ -130,7 +130,7 @@ async function copyIfDigestMatches(
   }
 }
 
-async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, part: Part, signal: AbortSignal) {
+async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, part: PartRange, signal: AbortSignal) {
   signal.throwIfAborted();
   const request = { ...upload, PartNumber: part.number, ...getCopySourceParams(source, part) };
   const sent = target.client.send(new UploadPartCopyCommand(request), { abortSignal: signal });

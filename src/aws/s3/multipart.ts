@@ -11,7 +11,7 @@ import { statObject } from './read.ts';
 const PART_CONCURRENCY = 2;
 
 /** Parameters of the call that sends a part. */
-export interface Part {
+export interface UploadedPart {
   readonly PartNumber: number;
   readonly ChecksumCRC32: string;
   readonly Body: Buffer;
@@ -33,7 +33,7 @@ export async function splitAndUploadParts(
   body: AsyncIterable<Uint8Array>,
   partSize: (index: number) => number,
   aborted: AbortSignal,
-  uploadPart: (part: Part, signal: AbortSignal) => Promise<{ readonly ETag?: string | undefined }>,
+  uploadPart: (part: UploadedPart, signal: AbortSignal) => Promise<{ readonly ETag?: string | undefined }>,
 ): Promise<SentParts> {
   const failed = new AbortController();
   const signal = AbortSignal.any([aborted, failed.signal]);

@@ -12,7 +12,7 @@ const COPY_PART_BYTES = 512 * MEBIBYTE;
 export const MAX_PARTS = 10_000;
 
 /** A part of an object: from byte `start` to `end`, both included. */
-export interface Part {
+export interface PartRange {
   readonly number: number;
   readonly start: number;
   readonly end: number;
@@ -22,7 +22,7 @@ export interface Part {
  * Splits an object of `size` bytes into parts of `partBytes`, or larger ones if there would be more than 10,000. Throws
  * `RangeError` for an empty object, and for one that is too large for S3 (about 53 TB).
  */
-export function splitIntoParts(size: number, partBytes = COPY_PART_BYTES): readonly Part[] {
+export function splitIntoParts(size: number, partBytes = COPY_PART_BYTES): readonly PartRange[] {
   if (!(size >= 1 && size <= MAX_PARTS * MAX_PART_BYTES))
     throw new RangeError(`${size} bytes cannot be copied in parts`);
   const length = Math.max(partBytes, Math.ceil(size / MAX_PARTS));

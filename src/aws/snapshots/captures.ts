@@ -25,7 +25,7 @@ import {
 } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { readLongestStallSeconds, recordPercentAndGetStallSeconds } from '../../vault/copies/seen-progress.ts';
+import { readLongestStallSeconds, trackStallSeconds } from '../../vault/copies/seen-progress.ts';
 import { readDocument } from '../../vault/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import type { CaptureTracker, DeployedSource } from '../sets/deployed-source.ts';
@@ -56,15 +56,12 @@ type Handle = z.infer<typeof Handle>;
 export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSource => ({
   kind: 'rds',
   at: formatRdsAddress(source),
-  start: (order) => startSnapshotAndSerializeHandle(source, order, deps),
+  start: (order) => startRdsCapture(source, order, deps),
 });
 
 /** Requests a snapshot, or finds one that an earlier call made. Resolves to the handle for `createRdsTracker`. */
-export const startSnapshotAndSerializeHandle = async (
-  source: RdsSource,
-  order: CaptureOrder,
-  deps: RdsDeps,
-): Promise<string> => JSON.stringify(await ensureSnapshotStarted(source, order, deps));
+export const startRdsCapture = async (source: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<string> =>
+  JSON.stringify(await ensureSnapshotStarted(source, order, deps));
 
 async function ensureSnapshotStarted(
   { kind, id: source }: RdsSource,
@@ -168,7 +165,7 @@ async function pollSnapshot(
   const found = requireOwnSnapshot(handle, facts);
   const ended = isSnapshotAvailableOrThrow(handle.id, found.status);
   if (!ended) assertSnapshotWithinTimeLimit(handle.id, elapsed);
-  const stalledSeconds = ended ? 0 : await recordPercentAndGetStallSeconds(vault, handle, found.percent, now);
+  const stalledSeconds = ended ? 0 : await trackStallSeconds(vault, handle, found.percent, now);
   const warning = `snapshot ${handle.id} is at ${found.percent} %, without progress for ${Math.floor(stalledSeconds / 60)} minutes`;
   return {
     ended,

@@ -48,7 +48,7 @@ async function updateSnapshotSharingUnlessBusy(
   change: SharingChange,
 ): Promise<boolean> {
   const AttributeName = 'restore';
-  const outcome = await callRdsAndClassifyOutcome(source.id, () =>
+  const outcome = await tryRdsCall(source.id, () =>
     kind === 'cluster'
       ? sourceRds.send(
           new ModifyDBClusterSnapshotAttributeCommand({
@@ -72,7 +72,7 @@ async function startSnapshotCopyUnlessBusy(
 ): Promise<boolean> {
   const { kind, id, source } = order;
   const common = { KmsKeyId, Tags: toRdsTags(tags), CopyTags: false };
-  const outcome = await callRdsAndClassifyOutcome(source.id, () =>
+  const outcome = await tryRdsCall(source.id, () =>
     kind === 'cluster'
       ? there.send(
           new CopyDBClusterSnapshotCommand({
@@ -94,10 +94,7 @@ async function startSnapshotCopyUnlessBusy(
 }
 
 /** Runs an RDS call and classifies its outcome. Throws `SnapshotNotCopied` if a retry cannot help. */
-async function callRdsAndClassifyOutcome(
-  source: string,
-  call: () => Promise<unknown>,
-): Promise<'done' | 'busy' | 'gone'> {
+async function tryRdsCall(source: string, call: () => Promise<unknown>): Promise<'done' | 'busy' | 'gone'> {
   try {
     await callRds(source, call);
     return 'done';

@@ -9,7 +9,12 @@ import {
   type Tag,
 } from '@aws-sdk/client-rds';
 import * as z from 'zod';
-import { type Attempt, buildSnapshotId, buildSnapshotName, getSnapshotPrefix } from '../../core/deployed-names.ts';
+import {
+  buildSnapshotId,
+  buildSnapshotName,
+  type CaptureAttempt,
+  getSnapshotPrefix,
+} from '../../core/deployed-names.ts';
 import { attemptFields, ComponentName } from '../../core/names.ts';
 import {
   type ManagedSnapshot,
@@ -95,7 +100,7 @@ const pickCommonFields = ({ Status, KmsKeyId, TagList = [], SnapshotCreateTime }
 });
 
 /** Reads the backup attempt from a snapshot's tags. Undefined unless the snapshot's name matches those tags. */
-export function parseAttemptFromTags({ kind, id, tags }: ManualSnapshot): Attempt | undefined {
+export function parseAttemptFromTags({ kind, id, tags }: ManualSnapshot): CaptureAttempt | undefined {
   const { network, node, component, slot, fence } = TAG;
   const tagged = toTagRecord(tags);
   const attempt = TaggedAttempt.safeParse({

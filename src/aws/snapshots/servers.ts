@@ -2,7 +2,7 @@ import type { CaptureOrder } from '../../core/ports.ts';
 import { assertWritersNotStoppedTooLong } from '../../core/sets/quiesce.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { createRdsTracker, startSnapshotAndSerializeHandle } from './captures.ts';
+import { createRdsTracker, startRdsCapture } from './captures.ts';
 import type { RdsDeps, RdsSource } from './source.ts';
 
 /** An RDS instance or cluster to snapshot. `order` is the capture request of one of the components that it hosts. */
@@ -34,7 +34,7 @@ export async function takeRdsSnapshotsAndWait(
   for (;;) {
     for (const job of jobs.filter(({ captured }) => captured === undefined)) {
       try {
-        if (job.handle === '') job.handle = await startSnapshotAndSerializeHandle(job.source, job.order, deps);
+        if (job.handle === '') job.handle = await startRdsCapture(job.source, job.order, deps);
         const { ended, progress } = await tracker.poll(job.handle, 0);
         job.percent = progress.message ?? job.percent;
         if (ended) job.captured = await tracker.finish(job.handle);

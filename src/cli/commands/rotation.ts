@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type BeginRotationRequest, backUpAndCheckNewKey, parseFingerprint } from '../../features/keys/begin.ts';
+import { type BeginRotationRequest, beginRotation, parseFingerprint } from '../../features/keys/begin.ts';
 import type { RotationCheck } from '../../features/keys/check-rotation.ts';
 import {
   RotationBeginJson,
@@ -32,7 +32,7 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<CommandResult> {
   const key = parseFingerprint(flags.key);
-  const result = await backUpAndCheckNewKey(await loadContext(cli), {
+  const result = await beginRotation(await loadContext(cli), {
     ...flags,
     key,
     runBackup: async (request) => {

@@ -16,7 +16,7 @@ import { FailureJson } from './json.ts';
 import { runMemberOutageAndLateJoinDemo } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
-import type { ChainResults, RunStep } from './results.ts';
+import type { ChainResults, RunDemoStep } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 /** The chain's height at today's first and second backup: low, so that the demo is quick. */
@@ -25,7 +25,7 @@ const HEIGHTS = { first: 100, second: 150 };
 /** Runs the chain part of the demo. Prints a note and returns undefined if anvil is not installed. */
 export async function runChainBackupDemo(
   { cli, chain }: DemoSetup,
-  runStep: RunStep,
+  runStep: RunDemoStep,
 ): Promise<ChainResults | undefined> {
   if (chain === undefined) {
     for (const line of formatChainSkipped()) cli.note(line);
@@ -68,7 +68,7 @@ async function captureStallErrorAsResult(
   }
 }
 
-async function runChainDrillIfGethFound(cli: CliContext, runStep: RunStep): Promise<CommandResult | undefined> {
+async function runChainDrillIfGethFound(cli: CliContext, runStep: RunDemoStep): Promise<CommandResult | undefined> {
   const binary = await findCancunCapableGeth(cli);
   if (binary !== undefined) {
     return runStep('restore test: geth executes every block, and gets the same state', 0, () =>

@@ -14,7 +14,7 @@ import { VALIDATOR_NODE } from './network/config.ts';
 import { createPasteFormat } from './pasted-command.ts';
 import { formatDamageAndViolations, formatDemoSetup } from './render.ts';
 import { runDamageAndRestoreDemo } from './restore.ts';
-import type { Damage, DemoResults } from './results.ts';
+import type { DemoDamage, DemoResults } from './results.ts';
 import { DEMO_FILES, type DemoSetup, HISTORY_DAYS, startDemo } from './setup.ts';
 import { assertExitCode, createPrintingStepRunner, silenceProgress } from './steps.ts';
 import * as summary from './summary.ts';
@@ -95,8 +95,8 @@ async function runDemoParts(
 async function runDamageStepExpectingFailure(
   title: string,
   cli: CliContext,
-  damageAndVerify: () => Promise<Damage>,
-): Promise<Damage> {
+  damageAndVerify: () => Promise<DemoDamage>,
+): Promise<DemoDamage> {
   cli.note('');
   cli.note(`— ${title}`);
   const damage = await damageAndVerify();

@@ -2,7 +2,7 @@ import { runDeliver } from '../commands/members/deliver.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
 import { registerFirstMembers } from './members.ts';
 import { CHAIN_NODE, VALIDATOR_NODE } from './network/config.ts';
-import type { HistoryResults, RunStep } from './results.ts';
+import type { HistoryResults, RunDemoStep } from './results.ts';
 import { type DemoSetup, HISTORY_DAYS } from './setup.ts';
 import { assertExitCode, silenceProgress } from './steps.ts';
 
@@ -45,4 +45,4 @@ export async function runPastDays(setup: DemoSetup): Promise<HistoryResults> {
   return totals;
 }
 
-const runQuietStep: RunStep = async (title, exit, command) => assertExitCode(title, exit, await command());
+const runQuietStep: RunDemoStep = async (title, exit, command) => assertExitCode(title, exit, await command());

@@ -4,18 +4,12 @@ import { DeliverJson } from '../../features/members/json.ts';
 import { ApplyJson } from '../../features/restore/apply-json.ts';
 import { DrillJson } from '../../features/restore/drill/json.ts';
 import { RestorePlanJson } from '../../features/restore/plan/json.ts';
+import { ErrorJson } from '../../features/shared/error-json.ts';
 import { VerifyJson } from '../../features/verify/backups-json.ts';
 import { type ChainResults, type DemoResults, listViolations, type RestoreResults } from './results.ts';
 import { DEMO_FILES } from './setup.ts';
 
-export const FailureJson = z.object({
-  error: z.object({
-    name: z.string(),
-    message: z.string(),
-    remedy: z.string(),
-    because: z.array(z.string()).optional(),
-  }),
-});
+export const FailureJson = z.object({ error: ErrorJson.omit({ problems: true }) });
 
 const DamageJson = z.object({ what: z.string(), violations: z.array(z.string()) });
 const Strings = z.record(z.string(), z.string());

@@ -4,13 +4,13 @@ import type { CliContext, CommandResult } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
 import { runAddMember, runResumeMember } from '../commands/members/members.ts';
 import { runVerify } from '../commands/verify-vault.ts';
-import type { MemberResults, RunStep } from './results.ts';
+import type { MemberResults, RunDemoStep } from './results.ts';
 import { DEMO_FILES, getMemberFolder, getMemberVaultFolder } from './setup.ts';
 
 const FIRST = ['bank-a', 'bank-b'] as const;
 const LATE = 'bank-c';
 
-async function registerMember(cli: CliContext, runStep: RunStep, member: string): Promise<void> {
+async function registerMember(cli: CliContext, runStep: RunDemoStep, member: string): Promise<void> {
   await mkdir(join(cli.cwd, getMemberFolder(member)), { recursive: true });
   const flags = { folder: `./members/${member}`, deliver: true };
   await runStep(`members: ${member} registers its own folder, which is checked`, 0, () =>
@@ -18,12 +18,12 @@ async function registerMember(cli: CliContext, runStep: RunStep, member: string)
   );
 }
 
-export async function registerFirstMembers(cli: CliContext, runStep: RunStep): Promise<void> {
+export async function registerFirstMembers(cli: CliContext, runStep: RunDemoStep): Promise<void> {
   for (const member of FIRST) await registerMember(cli, runStep, member);
 }
 
 /** One member fails and later catches up. Another one joins late. Each member verifies its files. */
-export async function runMemberOutageAndLateJoinDemo(cli: CliContext, runStep: RunStep): Promise<MemberResults> {
+export async function runMemberOutageAndLateJoinDemo(cli: CliContext, runStep: RunDemoStep): Promise<MemberResults> {
   const [, failing] = FIRST;
   const folder = join(cli.cwd, getMemberFolder(failing));
   const away = join(cli.cwd, `${getMemberFolder(failing)}-away`);

@@ -1,7 +1,7 @@
 import { formatTable } from '../../features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
-import type { Damage, RestoreResults } from './results.ts';
+import type { DemoDamage, RestoreResults } from './results.ts';
 import { listViolations } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
@@ -64,7 +64,7 @@ export const formatOffsetsAfterRestart = ({ lost, restored, reached }: RestoreRe
   '  if it still has them. This toy makes new updates.',
 ];
 
-export const formatDamageAndViolations = ({ what, found }: Damage): string[] => [
+export const formatDamageAndViolations = ({ what, found }: DemoDamage): string[] => [
   `${what}:`,
   ...listViolations(found).map((text) => `  found: ${text}`),
 ];

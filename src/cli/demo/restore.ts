@@ -3,7 +3,7 @@ import { runApply } from '../commands/restore/apply.ts';
 import { runRestorePlan } from '../commands/restore/plan.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
 import { formatDroppedTablesNotice, formatOffsetsAfterRestart, formatRestoreSkipped } from './render.ts';
-import type { RestoreResults, RunStep } from './results.ts';
+import type { RestoreResults, RunDemoStep } from './results.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
 
 /** The node counts as working again once it has processed this many updates after the restore. */
@@ -12,7 +12,7 @@ const ENOUGH_UPDATES = 20n;
 /** Drops the node's tables, restores the newest set, and restarts the node. Skipped with a note on PGlite. */
 export async function runDamageAndRestoreDemo(
   { cli, network }: DemoSetup,
-  runStep: RunStep,
+  runStep: RunDemoStep,
 ): Promise<RestoreResults | undefined> {
   const { engine } = network;
   if (engine.kind === 'pglite') {

@@ -3,7 +3,11 @@ import type { SetReport } from '../../vault/verify/verify.ts';
 import type { CommandResult } from '../command.ts';
 
 /** Shows the output of a command. Throws if its exit code is not the expected one. */
-export type RunStep = (title: string, exit: number, command: () => Promise<CommandResult>) => Promise<CommandResult>;
+export type RunDemoStep = (
+  title: string,
+  exit: number,
+  command: () => Promise<CommandResult>,
+) => Promise<CommandResult>;
 
 /** What was done on the days before the demo's own. */
 export interface HistoryResults {
@@ -12,7 +16,7 @@ export interface HistoryResults {
 }
 
 /** The damage to a vault, and the findings of `verify`. */
-export interface Damage {
+export interface DemoDamage {
   readonly what: string;
   readonly found: CommandResult;
 }
@@ -50,8 +54,8 @@ export interface DemoResults {
   readonly history: HistoryResults;
   readonly backup: CommandResult;
   readonly verify: CommandResult;
-  readonly flipped: Damage;
-  readonly reversed: Damage;
+  readonly flipped: DemoDamage;
+  readonly reversed: DemoDamage;
   readonly drill: CommandResult;
   /** Undefined if the chain steps were skipped because anvil is not installed. */
   readonly chain: ChainResults | undefined;
@@ -61,7 +65,7 @@ export interface DemoResults {
 }
 
 /** The violations that `verify` has found. */
-export function listViolations({ data }: Damage['found']): string[] {
+export function listViolations({ data }: DemoDamage['found']): string[] {
   const { sets, findings } = data as { sets: readonly SetReport[]; findings: readonly Finding[] };
   const all = [...findings, ...sets.flatMap((set) => set.findings)];
   return all.filter(({ level }) => level === 'violation').map(({ text }) => text);

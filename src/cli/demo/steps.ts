@@ -1,7 +1,7 @@
 import { defineError } from '../../core/errors.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { createLineBasedProgressView } from '../render/progress.ts';
-import type { RunStep } from './results.ts';
+import type { RunDemoStep } from './results.ts';
 
 /** A part of the demo did not end as expected. */
 export const DemoFailed = defineError('DemoFailed', 'violation');
@@ -16,7 +16,7 @@ export const silenceProgress = (cli: CliContext): CliContext => ({
   progress: async (names) => createLineBasedProgressView(ignoreLine, names),
 });
 
-export function createPrintingStepRunner(cli: CliContext): RunStep {
+export function createPrintingStepRunner(cli: CliContext): RunDemoStep {
   /** `restore apply` repeats the steps of its plan. */
   const shorten = (title: string, text: readonly string[]) =>
     title.startsWith('restore plan') ? text.slice(0, text.indexOf('')) : text;

@@ -3,7 +3,13 @@ import { formatCount } from '../../core/format-count.ts';
 import { formatMilliseconds } from '../../features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';
-import { type ChainResults, type Damage, type HistoryResults, listViolations, type RestoreResults } from './results.ts';
+import {
+  type ChainResults,
+  type DemoDamage,
+  type HistoryResults,
+  listViolations,
+  type RestoreResults,
+} from './results.ts';
 import { DEMO_FILES } from './setup.ts';
 
 /** One row of the summary. It must fit into 80 columns. */
@@ -19,7 +25,7 @@ export function formatBackupRow({ data }: CommandResult): string {
 
 export const formatVerifyRow = (): string => formatRow('verify', 'every byte verified, with only the public key');
 
-export const formatDamageRow = (label: string, { found }: Damage): string =>
+export const formatDamageRow = (label: string, { found }: DemoDamage): string =>
   formatRow(label, `found by verify: ${formatCount(listViolations(found).length, 'violation')}`);
 
 export function formatDrillRow({ data }: CommandResult): string {

@@ -28,7 +28,7 @@ export function describeValidatorAnswer({ validator, number, hash, outcome, deta
 }
 
 /** Which validators agreed on which block, and when. Stored as a record of why the block was accepted. */
-export const Evidence = z.strictObject({
+export const EndEvidence = z.strictObject({
   end: BlockRef,
   /** How many validators had to agree with the monitor. */
   rule: z.union([z.literal('all'), z.int().min(1)]),
@@ -38,7 +38,7 @@ export const Evidence = z.strictObject({
   /** How many times the validators were polled. */
   rounds: z.int().min(1),
 });
-export type Evidence = z.infer<typeof Evidence>;
+export type EndEvidence = z.infer<typeof EndEvidence>;
 
 /** The block range that one attempt at a slot will export. Written before the first block is read. */
 export const ChainAgreement = z.strictObject({
@@ -50,7 +50,7 @@ export const ChainAgreement = z.strictObject({
   base: BlockRef.nullable(),
   /** Records after `base` whose blocks a reorganisation removed. */
   orphaned: z.array(z.strictObject({ key: z.string(), sha256: Sha256, now: BlockHash })),
-  evidence: Evidence,
+  evidence: EndEvidence,
 });
 export type ChainAgreement = z.infer<typeof ChainAgreement>;
 
@@ -83,7 +83,7 @@ export const ChainRecord = z.strictObject({
   rules: z.record(z.string(), z.int()),
   client: z.string(),
   exportedAt: Instant,
-  evidence: Evidence,
+  evidence: EndEvidence,
 });
 export type ChainRecord = z.infer<typeof ChainRecord>;
 

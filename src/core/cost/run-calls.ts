@@ -1,6 +1,6 @@
-import type { AllowedMachine, Processor, State } from '../allowed-asl.ts';
+import type { AllowedMachine, AslState, Processor } from '../allowed-asl.ts';
 
-type Rule = Extract<State, { Type: 'Choice' }>['Choices'][number];
+type Rule = Extract<AslState, { Type: 'Choice' }>['Choices'][number];
 
 /** The run-time decisions needed to simulate a workflow definition. */
 export interface RunScenario {
@@ -17,10 +17,10 @@ export function* simulateEnteredStates(
   { StartAt, States }: Pick<Processor, 'StartAt' | 'States'>,
   scenario: RunScenario,
   outerItemIndex = 0,
-): Generator<State> {
+): Generator<AslState> {
   const visits = new Map<string, number>();
   for (let name: string | undefined = StartAt; name !== undefined; ) {
-    const state: State | undefined = States[name];
+    const state: AslState | undefined = States[name];
     const visit: number = (visits.get(name) ?? 0) + 1;
     if (state === undefined || visit > MAX_VISITS) throw new RangeError(`the run never leaves ${name}`);
     visits.set(name, visit);
@@ -42,7 +42,7 @@ export interface BackupShape {
 }
 
 /** Each state that a backup enters. */
-export const listStatesEnteredByBackup = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
+export const listStatesEnteredByBackup = (definition: AllowedMachine, { waves, polls }: BackupShape): AslState[] => [
   ...simulateEnteredStates(definition, {
     countItems: (map, outerItemIndex) => (map === 'ForEachStage' ? waves.length : (waves[outerItemIndex] ?? 0)),
     matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
-import { Failure, type MemberRouteId, ROUTES, type Route } from './api.ts';
+import { FaultBody, type MemberRouteId, ROUTES, type Route } from './api.ts';
 
 /** Sends one signed request. `json` is undefined if the response is not JSON. */
 export type SendApiRequest = (request: {
@@ -59,9 +59,9 @@ function parseIgnoringNewFields(schema: z.ZodType, json: unknown): z.ZodSafePars
 const GatewayFailure = z.object({ message: z.string().optional(), Message: z.string().optional() });
 
 function toApiError(call: string, status: number, json: unknown): Error {
-  const failure = parseIgnoringNewFields(Failure, json);
+  const failure = parseIgnoringNewFields(FaultBody, json);
   if (failure.success) {
-    const { name, message, remedy } = (failure.data as z.infer<typeof Failure>).error;
+    const { name, message, remedy } = (failure.data as z.infer<typeof FaultBody>).error;
     if (name === 'NotRegistered') return new MemberNotRegistered(message, 'Run `ledgerhold member register`.');
     if (status >= 500) return new MemberApiUnreachable(`${message} (${name})`, remedy);
     if (status !== 409 && status !== 429) return new MemberApiDenied(`${message} (${name})`, remedy);

@@ -160,7 +160,7 @@ const BackupView = z.strictObject({
     .nullable(),
 });
 
-export const Failure = z.strictObject({ error: MemberFault });
+export const FaultBody = z.strictObject({ error: MemberFault });
 
 const PageQuery = z.strictObject({ after: z.coerce.number().int().min(0).max(MAX_SEQ).default(0) });
 

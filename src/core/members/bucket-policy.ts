@@ -1,5 +1,5 @@
 /** A statement of an IAM policy. */
-export interface Statement {
+export interface PolicyStatement {
   readonly Sid: string;
   readonly Effect: 'Allow' | 'Deny';
   readonly Principal: '*' | { readonly AWS: string };
@@ -12,7 +12,7 @@ export interface Statement {
 
 export interface PolicyDocument {
   readonly Version: '2012-10-17';
-  readonly Statement: readonly Statement[];
+  readonly Statement: readonly PolicyStatement[];
 }
 
 /**
@@ -20,7 +20,7 @@ export interface PolicyDocument {
  * header, but they create no object; completing the upload is checked instead. The S3 User Guide has this form
  * ("Enforce conditional writes on Amazon S3 buckets").
  */
-export const buildWriteOnceStatement = (objectArnPattern: string): Statement => ({
+export const buildWriteOnceStatement = (objectArnPattern: string): PolicyStatement => ({
   Sid: 'OnlyWriteOnce',
   Effect: 'Deny',
   Principal: '*',
@@ -29,7 +29,7 @@ export const buildWriteOnceStatement = (objectArnPattern: string): Statement => 
   Condition: { Null: { 's3:if-none-match': 'true' }, Bool: { 's3:ObjectCreationOperation': 'true' } },
 });
 
-export const buildHttpsOnlyStatement = (bucketArn: string): Statement => ({
+export const buildHttpsOnlyStatement = (bucketArn: string): PolicyStatement => ({
   Sid: 'OnlyHttps',
   Effect: 'Deny',
   Principal: '*',

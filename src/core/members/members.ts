@@ -183,7 +183,7 @@ export function applyMemberAction(
         throw createActionRefusedError(previousVersion, action);
       return { ...current, state: 'degraded', fault: action.fault, retry: scheduleNextRetry(current.retry, now) };
     case 'recover':
-      return current.state === 'degraded' ? clearFaultAndDeriveState(current) : current;
+      return current.state === 'degraded' ? withoutFault(current) : current;
     case 'suspend':
       return applySuspension(current, action.fault, at);
     case 'resume':
@@ -195,7 +195,7 @@ export function applyMemberAction(
           'no check has found its destination without faults since then',
         );
       }
-      return clearFaultAndDeriveState(current);
+      return withoutFault(current);
     case 'leave':
       return applyDeparture(current, action.byItself === true);
   }
@@ -203,7 +203,7 @@ export function applyMemberAction(
 
 const withDerivedState = (fields: MemberFields): MemberFields => ({ ...fields, state: deriveHealthyState(fields) });
 
-const clearFaultAndDeriveState = (current: MemberFields): MemberFields =>
+const withoutFault = (current: MemberFields): MemberFields =>
   withDerivedState({ ...current, fault: null, retry: null });
 
 function applyCheckReport(current: MemberFields, newReport: CheckReport): MemberFields {

@@ -5,7 +5,7 @@ import {
   buildHttpsOnlyStatement,
   buildWriteOnceStatement,
   type PolicyDocument,
-  type Statement,
+  type PolicyStatement,
 } from './bucket-policy.ts';
 
 /** Who may deliver to a member, and where. Texts may have placeholders for a template, such as `${AWS::Region}`. */
@@ -40,7 +40,10 @@ const buildAccountPrincipal = (account: string, partition = 'aws') => ({
   AWS: `arn:${partition}:iam::${account}:root`,
 });
 
-const buildPolicyDocument = (Statement: readonly Statement[]): PolicyDocument => ({ Version: '2012-10-17', Statement });
+const buildPolicyDocument = (Statement: readonly PolicyStatement[]): PolicyDocument => ({
+  Version: '2012-10-17',
+  Statement,
+});
 
 /**
  * The policy of a member's bucket. Our delivery role may only add objects under the member's prefix. Everything else is
@@ -55,9 +58,9 @@ export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
   const role = buildDeliveryRolePrincipal(access);
   const buildRoleStatement = (
     Sid: string,
-    Effect: Statement['Effect'],
-    actionAndResourceFields: Partial<Statement>,
-  ): Statement => ({
+    Effect: PolicyStatement['Effect'],
+    actionAndResourceFields: Partial<PolicyStatement>,
+  ): PolicyStatement => ({
     Sid,
     Effect,
     Principal: role.Principal,
@@ -106,10 +109,13 @@ const SSE_CUSTOMER_HEADER = 's3:x-amz-server-side-encryption-customer-algorithm'
  * Refuses other encryption. `aws:kms` without a key's ARN uses a key of the *writer's* account, so the member could
  * lose access to its files. `StringNotEquals` also matches a missing header, so `Null` excludes such writes.
  */
-function buildDenyOtherEncryptionStatements(objectArnPattern: string, keyArn: string | undefined): Statement[] {
+function buildDenyOtherEncryptionStatements(objectArnPattern: string, keyArn: string | undefined): PolicyStatement[] {
   const buildHeaderPresentCondition = (header: string) => ({ Null: { [header]: 'false' } });
   const expectedEncryption = keyArn === undefined ? { [SSE_HEADER]: 'AES256' } : { [SSE_KMS_KEY_HEADER]: keyArn };
-  const buildDenyPutStatement = (Sid: string, Condition: NonNullable<Statement['Condition']>): Statement => ({
+  const buildDenyPutStatement = (
+    Sid: string,
+    Condition: NonNullable<PolicyStatement['Condition']>,
+  ): PolicyStatement => ({
     Sid,
     Effect: 'Deny',
     Principal: '*',
@@ -134,7 +140,7 @@ function buildDenyOtherEncryptionStatements(objectArnPattern: string, keyArn: st
  * The statement that a member's KMS key needs: we may use it only through S3, in its Region and for this bucket. The
  * encryption context is the bucket's ARN if it has an S3 Bucket Key, as in our templates, or else the object's.
  */
-export function buildMemberKeyStatement(access: MemberAccess, region: string): Statement {
+export function buildMemberKeyStatement(access: MemberAccess, region: string): PolicyStatement {
   const bucket = buildBucketArn(access);
   const { Principal, Condition } = buildDeliveryRolePrincipal(access);
   return {

@@ -1,6 +1,6 @@
 import { escapeInvisible } from '../printable.ts';
 import { createTimeFormatter, type FormatTime } from './period.ts';
-import { type Basis, type Control, RESULT_LABELS, type Report, type Result, type Row } from './report.ts';
+import { type Basis, type Control, type ControlResult, RESULT_LABELS, type Report, type Row } from './report.ts';
 import { REPORT_STYLE } from './style.ts';
 
 /** Text that is HTML already. */
@@ -72,7 +72,7 @@ ${formatAuthenticity(signing)}
 }
 
 function formatVerdict({ result, controls }: Report): Markup {
-  const list = (wanted: Result, label: string): string => {
+  const list = (wanted: ControlResult, label: string): string => {
     const numbers = controls.flatMap((control, index) => (control.result === wanted ? [index + 1] : []));
     return numbers.length === 0
       ? ''
@@ -87,14 +87,14 @@ function formatVerdict({ result, controls }: Report): Markup {
   return markup`<p class="verdict ${result}"><strong>${heading}</strong><span>${lists}</span></p>`;
 }
 
-const ICONS: Readonly<Record<Result, string>> = {
+const ICONS: Readonly<Record<ControlResult, string>> = {
   met: 'M4.6 8.3l2.3 2.3 4.5-4.9',
   'not-met': 'M5.2 5.2l5.6 5.6m0-5.6l-5.6 5.6',
   unknown: 'M6 6.4a2 2 0 1 1 2 2v1.1m0 1.2v1.5',
   'not-applicable': 'M4.8 8h6.4',
 };
 
-const formatResult = (result: Result): Markup =>
+const formatResult = (result: ControlResult): Markup =>
   markup`<span class="result ${result}"><svg viewBox="0 0 16 16" aria-hidden="true"><circle cx="8" cy="8" r="7"/><path d="${ICONS[result]}"/></svg>${RESULT_LABELS[result]}</span>`;
 
 const formatBasis = (basis: Basis): Markup => markup`<span class="basis basis-${basis}">${basis}</span>`;

@@ -21,8 +21,8 @@ export const ReportPolicy = z.strictObject({
 });
 export type ReportPolicy = z.infer<typeof ReportPolicy>;
 
-export const Result = z.enum(['met', 'not-met', 'unknown', 'not-applicable']);
-export type Result = z.infer<typeof Result>;
+export const ControlResult = z.enum(['met', 'not-met', 'unknown', 'not-applicable']);
+export type ControlResult = z.infer<typeof ControlResult>;
 
 /** `verified`: from documents whose signatures and digests were checked. `recorded`: also from unsigned ones. */
 export const Basis = z.enum(['verified', 'recorded', 'unknown']);
@@ -38,7 +38,7 @@ export type Gap = z.infer<typeof Gap>;
 export const Row = z.strictObject({
   /** A node, a member, or `vault`. */
   subject: z.string(),
-  result: Result,
+  result: ControlResult,
   basis: Basis,
   text: z.string(),
   details: z.array(z.string()),
@@ -54,7 +54,7 @@ export const Control = z.strictObject({
   title: z.string(),
   /** What must be true for `met`. */
   criterion: z.string(),
-  result: Result,
+  result: ControlResult,
   summary: z.string(),
   rows: z.array(Row),
 });
@@ -73,7 +73,7 @@ export const Report = z.strictObject({
   createdBy: z.string(),
   /** Fingerprints of the keys that the vault was verified with. */
   trustedKeys: z.array(z.string()),
-  result: Result.exclude(['not-applicable']),
+  result: ControlResult.exclude(['not-applicable']),
   controls: z.array(Control),
   /** What the report cannot show. */
   limits: z.array(z.string()),
@@ -87,16 +87,16 @@ export const ReportDocument = Report.extend({
 });
 export type ReportDocument = z.infer<typeof ReportDocument>;
 
-export const RESULT_LABELS: Readonly<Record<Result, string>> = {
+export const RESULT_LABELS: Readonly<Record<ControlResult, string>> = {
   met: 'met',
   'not-met': 'not met',
   unknown: 'unknown',
   'not-applicable': 'not applicable',
 };
 
-const WORST_FIRST: readonly Result[] = ['not-met', 'unknown', 'met', 'not-applicable'];
+const WORST_FIRST: readonly ControlResult[] = ['not-met', 'unknown', 'met', 'not-applicable'];
 
-export const pickWorstResult = (parts: readonly { readonly result: Result }[]): Result =>
+export const pickWorstResult = (parts: readonly { readonly result: ControlResult }[]): ControlResult =>
   WORST_FIRST.find((result) => parts.some((part) => part.result === result)) ?? 'not-applicable';
 
 const MAX_DETAILS = 5;

@@ -55,7 +55,7 @@ export interface ChooseSetOptions {
   readonly accept?: readonly AcceptableHazard[];
 }
 
-export type Choice<C extends Candidate> =
+export type SetChoice<C extends Candidate> =
   | {
       readonly ok: true;
       readonly chosen: C;
@@ -90,7 +90,7 @@ export interface PassedOver {
 export function chooseSetToRestore<C extends Candidate>(
   candidates: readonly C[],
   options: ChooseSetOptions,
-): Choice<C> {
+): SetChoice<C> {
   const newestFirst = candidates.toSorted((a, b) => b.seq - a.seq);
   if (options.set !== undefined) return chooseNamedSet(newestFirst, options.set, options);
   const fitting = chooseNewestSetWithoutObjections(newestFirst, options, true);
@@ -101,7 +101,7 @@ function chooseNewestSetWithoutObjections<C extends Candidate>(
   newestFirst: readonly C[],
   options: ChooseSetOptions,
   rejectConflicts: boolean,
-): Choice<C> {
+): SetChoice<C> {
   const passedOver: PassedOver[] = [];
   let nearest: Acceptance | undefined;
   for (const candidate of newestFirst) {
@@ -127,7 +127,7 @@ function chooseNamedSet<C extends Candidate>(
   newestFirst: readonly C[],
   requestedSetId: string,
   options: ChooseSetOptions,
-): Choice<C> {
+): SetChoice<C> {
   const chosen = newestFirst.find(({ id }) => id === requestedSetId);
   if (chosen === undefined) {
     return { ok: false, hazards: [{ hazard: 'absent', why: `there is no backup ${requestedSetId}` }], passedOver: [] };
@@ -209,7 +209,7 @@ export class NoSafeSet extends LedgerholdError {
   get lines(): readonly string[] {
     return this.message.split(/\n(?= {2})/);
   }
-  constructor({ hazards, passedOver, nearest }: Extract<Choice<Candidate>, { ok: false }>) {
+  constructor({ hazards, passedOver, nearest }: Extract<SetChoice<Candidate>, { ok: false }>) {
     const details = passedOver.map(({ id, why }) => `${id}: ${why.join('; ')}`);
     super(
       [hazards.map(({ why }) => why).join('; '), ...details].join('\n  '),

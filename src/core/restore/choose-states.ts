@@ -1,5 +1,5 @@
 import type { Invariant } from '../sets/positions.ts';
-import { buildReaderSourceLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
+import { buildReaderSourceLinks, type Choice, describeStateConflict, type Part, type ReaderLink } from './fit.ts';
 import { addTransitiveReaders } from './network-plan.ts';
 
 /** The state that was chosen for one component. */
@@ -77,7 +77,7 @@ export function listUnreadPartsNeededForDecision(
 type CandidateStates = readonly (readonly number[] | undefined)[];
 
 /** Returns the indexes of the components, sorted so that each source comes before the components that read it. */
-function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly number[] {
+function orderSourcesFirst(parts: readonly Part[], links: readonly ReaderLink[]): readonly number[] {
   const depths = new Map<number, number>();
   const getSourceChainDepth = (partIndex: number): number => {
     const known = depths.get(partIndex);
@@ -92,7 +92,7 @@ function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): read
 /** Lists each component's eligible states. A surviving component with no lost source keeps only its current one. */
 function listCandidateStates(
   parts: readonly Part[],
-  links: readonly Link[],
+  links: readonly ReaderLink[],
   sourcesFirstPartIndexes: readonly number[],
 ): CandidateStates {
   const affectedByLoss = new Set<number>();
@@ -110,7 +110,7 @@ function listCandidateStates(
 /** Picks one conflict-free state for each included component by backtracking. Undefined if that is impossible. */
 function findConsistentStates(
   candidates: CandidateStates,
-  links: readonly Link[],
+  links: readonly ReaderLink[],
   sourcesFirstPartIndexes: readonly number[],
   changedPartIndex?: number,
 ): CandidateStates | undefined {
@@ -131,7 +131,7 @@ function findConsistentStates(
  */
 function propagateConstraints(
   candidates: CandidateStates,
-  links: readonly Link[],
+  links: readonly ReaderLink[],
   changedPartIndex?: number,
 ): CandidateStates | undefined {
   if (candidates.some((states) => states?.length === 0)) return undefined;
@@ -176,7 +176,7 @@ function filterCompatibleStates(
   });
 }
 
-function buildDecisions(parts: readonly Part[], links: readonly Link[], candidates: CandidateStates): Decision[] {
+function buildDecisions(parts: readonly Part[], links: readonly ReaderLink[], candidates: CandidateStates): Decision[] {
   const chosen = candidates.map((states) => states?.[0]);
   return parts.map((part, index) => {
     const at = chosen[index];
@@ -191,7 +191,7 @@ function buildDecisions(parts: readonly Part[], links: readonly Link[], candidat
 
 interface Chosen {
   readonly parts: readonly Part[];
-  readonly links: readonly Link[];
+  readonly links: readonly ReaderLink[];
   readonly chosen: readonly (number | undefined)[];
 }
 

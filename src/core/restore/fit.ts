@@ -49,7 +49,7 @@ export interface Part {
 }
 
 /** Two components that an invariant compares. Components and states are identified by index. */
-export interface Link {
+export interface ReaderLink {
   /** Index of the reader, which must not be ahead of its source `upper`. */
   readonly lower: number;
   readonly upper: number;
@@ -81,7 +81,7 @@ export const isPairCoveredByInvariant = (
 ): boolean => withinNode !== true || (lower.node === upper.node && (lower.reads ?? upper.id) === upper.id);
 
 /** Builds a link for each pair of components that an invariant compares. */
-export const buildReaderSourceLinks = (parts: readonly Part[], invariants: readonly Invariant[]): Link[] =>
+export const buildReaderSourceLinks = (parts: readonly Part[], invariants: readonly Invariant[]): ReaderLink[] =>
   invariants.flatMap((invariant) => {
     const listPartsOnInvariantSide = (side: 'lower' | 'upper') =>
       [...parts.entries()]
@@ -132,7 +132,7 @@ function createConflictFinder(
   readerSide: Side,
   sourceSide: Side,
   upgrades: Upgrades,
-): Link['findConflict'] | undefined {
+): ReaderLink['findConflict'] | undefined {
   const lower = readerSide.part;
   const upper = sourceSide.part;
   const timeline = buildPartTimeline(upper);
@@ -294,7 +294,7 @@ function findConflictFromEarlierSourceRestore(
       part.fitted?.some(isConsistencyCheckAfterSourceRestore) === true
     )
       continue;
-    if (isReaderPositionOutsideUndoneTimeRange(reader, readerState, sourceRestore)) continue;
+    if (isOutsideUndoneRange(reader, readerState, sourceRestore)) continue;
     if (laterRestores.some(rollsBackWithSourceRestore)) return { kind: 'undone' };
     // A reader that was rolled back before its source counts too: one plan's restores can run in any order.
     if (followed.length === 0) isUnconfirmed = true;
@@ -303,11 +303,7 @@ function findConflictFromEarlierSourceRestore(
 }
 
 /** Whether the reader's newest events are from before what a restore has undone, or from after that restore. */
-function isReaderPositionOutsideUndoneTimeRange(
-  { counter }: Side,
-  { reading }: State,
-  { at, from }: BranchStart,
-): boolean {
+function isOutsideUndoneRange({ counter }: Side, { reading }: State, { at, from }: BranchStart): boolean {
   const times = (getReadingIfKnown(reading)?.counters ?? [])
     .filter(({ name, unit }) => name === counter && unit === 'microseconds')
     .map(({ value }) => Number(value) / 1000);

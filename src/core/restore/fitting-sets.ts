@@ -1,5 +1,5 @@
 import type { Invariant } from '../sets/positions.ts';
-import { buildReaderSourceLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
+import { buildReaderSourceLinks, type Choice, describeStateConflict, type Part, type ReaderLink } from './fit.ts';
 import { listAffectedPartsReadersFirst } from './network-plan.ts';
 import { findComponentRestorePoint, type RestorePlan } from './plan.ts';
 
@@ -58,7 +58,11 @@ export function createSetComparison(
         ),
       ),
   );
-  const describeLinkConflict = ({ lower, upper, findConflict }: Link, setId: string, otherSetId: string): string[] => {
+  const describeLinkConflict = (
+    { lower, upper, findConflict }: ReaderLink,
+    setId: string,
+    otherSetId: string,
+  ): string[] => {
     const side = indexes[lower]?.has(setId) === true ? 'lower' : 'upper';
     const below = indexes[lower]?.get(side === 'lower' ? setId : otherSetId);
     const above = indexes[upper]?.get(side === 'lower' ? otherSetId : setId);

@@ -186,7 +186,7 @@ export interface PlanInput {
  * Throws `NotInSet` if the set does not have `only`, `NoTarget` if a component has no target, and `PartialRestore` if
  * restoring `only` would fork the node.
  */
-export function planRestore(input: PlanInput): RestorePlan {
+export function buildRestorePlan(input: PlanInput): RestorePlan {
   const { value: manifest, sha256 } = input.manifest;
   const { network, node, protocol, seq, slot, sealedAt } = manifest;
   const { returns } = input.protocol.restore;

@@ -10,7 +10,7 @@ export interface NamedInRds {
 }
 
 /** Where a restored database can be reached. */
-export interface Endpoint {
+export interface RdsEndpoint {
   readonly host: string;
   readonly port: number;
 }
@@ -19,7 +19,7 @@ export interface Endpoint {
 export interface FoundCopy {
   readonly status: string;
   readonly tags: Readonly<Record<string, string>>;
-  readonly endpoint?: Endpoint;
+  readonly endpoint?: RdsEndpoint;
   readonly createdAt?: Date | undefined;
   /** The limit of an instance's storage autoscaling; undefined if that is off. */
   readonly maxStorageGibibytes?: number | undefined;
@@ -43,7 +43,7 @@ export type CopyStep =
   /** The cluster is available, but has no instance. */
   | { readonly next: 'add-instance' }
   | { readonly next: 'wait'; readonly status: string }
-  | { readonly next: 'done'; readonly endpoint: Endpoint }
+  | { readonly next: 'done'; readonly endpoint: RdsEndpoint }
   /** The planned name belongs to an instance or cluster that this plan did not create. */
   | { readonly next: 'taken' }
   | { readonly next: 'failed'; readonly status: string };

@@ -5,7 +5,7 @@ export type KeysByComponent = ReadonlyMap<string, NodeKeys>;
 
 export interface KeyComparison {
   /** Keys that the node has now and the set does not have. */
-  readonly lacking: readonly Omit<Holder, 'node'>[];
+  readonly lacking: readonly Omit<KeyHolder, 'node'>[];
   /** Components whose keys the set does not name: they are in a snapshot, or an earlier version captured them. */
   readonly unread: readonly string[];
 }
@@ -15,7 +15,7 @@ export function findKeysMissingFromSet(
   currentKeys: KeysByComponent,
   facts: Readonly<Record<string, string>>,
 ): KeyComparison {
-  const lacking: Omit<Holder, 'node'>[] = [];
+  const lacking: Omit<KeyHolder, 'node'>[] = [];
   const unread: string[] = [];
   for (const [component, { keys }] of currentKeys) {
     const fingerprintsInSet = getSetKeyFingerprints(facts, component);
@@ -25,7 +25,7 @@ export function findKeysMissingFromSet(
   return { lacking, unread };
 }
 
-export interface Holder {
+export interface KeyHolder {
   readonly node: string;
   readonly component: string;
   /** The key's full fingerprint. */
@@ -33,7 +33,7 @@ export interface Holder {
 }
 
 /** Finds the components that hold a key, given its fingerprint or a prefix of it, as Canton's console prints it. */
-export const findKeyHolders = (fingerprintPrefix: string, nodes: ReadonlyMap<string, KeysByComponent>): Holder[] =>
+export const findKeyHolders = (fingerprintPrefix: string, nodes: ReadonlyMap<string, KeysByComponent>): KeyHolder[] =>
   [...nodes].flatMap(([node, components]) =>
     [...components].flatMap(([component, { keys }]) =>
       keys.filter((key) => key.startsWith(fingerprintPrefix)).map((key) => ({ node, component, key })),

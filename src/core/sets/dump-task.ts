@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
-import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../names.ts';
-import { Captured, defineCaptureFailure } from './receipts.ts';
+import { Instant } from '../names.ts';
+import { Captured, captureFields, defineCaptureFailure } from './receipts.ts';
 
 /** The environment variable that passes the `DumpOrder` to the task, as JSON. */
 export const ORDER_VARIABLE = 'LEDGERHOLD_ORDER';
@@ -31,17 +31,9 @@ export const DumpSource = z
   });
 export type DumpSource = z.infer<typeof DumpSource>;
 
-const attempt = {
-  network: NetworkName,
-  node: NodeName,
-  slot: Slot,
-  fence: Fence,
-  component: ComponentName,
-};
-
 /** The input of a dump task. Contains only names, no secrets. */
 export const DumpOrder = z.strictObject({
-  ...attempt,
+  ...captureFields,
   protocol: z.string(),
   role: z.string(),
   source: DumpSource,
@@ -55,7 +47,7 @@ export type DumpRef = Pick<DumpOrder, 'network' | 'node' | 'slot' | 'fence' | 'c
 /** Written while the task runs, each number once. Writing number 1 claims the capture for this task. */
 export const DumpHeartbeat = z.strictObject({
   format: z.literal('ledgerhold/dump-heartbeat/1'),
-  ...attempt,
+  ...captureFields,
   n: z.int().min(1),
   at: Instant,
   /** Size of the dump so far, before encodings. */
@@ -66,7 +58,7 @@ export type DumpHeartbeat = z.infer<typeof DumpHeartbeat>;
 /** Written once when the task has ended: the capture, or the error. */
 export const DumpResult = z.strictObject({
   format: z.literal('ledgerhold/dump-result/1'),
-  ...attempt,
+  ...captureFields,
   outcome: z.discriminatedUnion('status', [
     z.strictObject({ status: z.literal('captured'), captured: Captured }),
     z.strictObject({ status: z.literal('failed'), name: z.string(), message: z.string(), remedy: z.string() }),

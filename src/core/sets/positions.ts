@@ -200,7 +200,7 @@ export interface ComponentReading {
   readonly absent?: boolean;
 }
 
-export interface Evidence {
+export interface InvariantInput {
   readonly laws: readonly Invariant[];
   /** Pairs of roles that must have the same identity. */
   readonly sameIdentity: readonly (readonly [string, string])[];
@@ -217,7 +217,7 @@ export interface Evidence {
  *
  * A reader behind its source's pruning makes the verdict `unknown`, not `violated`: the source's capture is still needed.
  */
-export function evaluateInvariants(fullEvidence: Evidence): Verdict {
+export function evaluateInvariants(fullEvidence: InvariantInput): Verdict {
   const readings = fullEvidence.readings.filter(({ absent }) => absent !== true);
   const invariants = fullEvidence.laws.map((invariant) => omitPairsWithWrongSource(invariant, readings));
   const evidence = { ...fullEvidence, laws: invariants, readings };
@@ -346,7 +346,7 @@ const formatCounterValue = (value: string, unit: string): string =>
   unit === 'microseconds' ? `${value}, ${formatIsoMicroseconds(BigInt(value)) ?? 'no date'}` : value;
 
 /** Components that must belong to one node, but name different ones. */
-const describeIdentityMismatches = ({ sameIdentity, readings }: Evidence): string[] =>
+const describeIdentityMismatches = ({ sameIdentity, readings }: InvariantInput): string[] =>
   sameIdentity.flatMap(([role, otherRole]) =>
     pairByRoles(readings, role, otherRole).flatMap(([one, other]) => {
       const a = getIdentity(one);
@@ -360,7 +360,7 @@ const getIdentity = ({ reading }: ComponentReading): string | undefined =>
   reading?.status === 'known' && reading.identity !== null ? reading.identity : undefined;
 
 /** Components without a reading, although an invariant or an identity needs one. */
-function describeUnreadComponents(evidence: Evidence): string[] {
+function describeUnreadComponents(evidence: InvariantInput): string[] {
   const { laws: invariants, sameIdentity, readings } = evidence;
   const bound = [...invariants.map(({ lower, upper }) => [lower.role, upper.role] as const), ...sameIdentity];
   return readings.flatMap((each) => {
@@ -378,7 +378,7 @@ function describeUnreadComponents(evidence: Evidence): string[] {
 /** Reports each invariant on a snapshot that the capture order does not guarantee. */
 const describeUnorderedSnapshots = (
   snapshot: ComponentReading,
-  { laws: invariants, readings, order = [] }: Evidence,
+  { laws: invariants, readings, order = [] }: InvariantInput,
 ): string[] =>
   invariants.flatMap((invariant) =>
     listComparedPairs(invariant, readings)
@@ -391,7 +391,7 @@ const describeUnorderedSnapshots = (
 
 /** Components that an invariant applies to, but that were not compared: they could hide a fork. */
 function describeUncomparedComponents(
-  { laws: invariants, readings }: Evidence,
+  { laws: invariants, readings }: InvariantInput,
   comparisons: readonly Comparison[],
 ): string[] {
   // Components without a reading are reported by `describeUnreadComponents`.

@@ -3,7 +3,8 @@ import { defineError, type ErrorKind, type ErrorTexts, LedgerholdError } from '.
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Sha256, Slot } from '../names.ts';
 import { PhysicalBackup, Reading } from './positions.ts';
 
-const common = {
+/** The fields that identify one component of one attempt. */
+export const captureFields = {
   network: NetworkName,
   node: NodeName,
   slot: Slot,
@@ -26,7 +27,7 @@ export type Source = z.infer<typeof Source>;
  */
 export const StartReceipt = z.strictObject({
   format: z.literal('ledgerhold/receipt-start/1'),
-  ...common,
+  ...captureFields,
   startedAt: Instant,
   source: Source,
   /** One entry for each component that the protocol captures before this one, sorted by component. */
@@ -57,7 +58,7 @@ export type Artifact = z.infer<typeof Artifact>;
 /** Written once when a capture has ended and its artifacts were checked. */
 export const EndReceipt = z.strictObject({
   format: z.literal('ledgerhold/receipt-end/1'),
-  ...common,
+  ...captureFields,
   /** SHA-256 of the start receipt. */
   start: Sha256,
   startedAt: Instant,

@@ -35,7 +35,7 @@ export type KeptIdentities = z.infer<typeof KeptIdentities>;
 
 /** `at` is the source's address, for receipts and for display. */
 const Dumped = z.strictObject({ at: z.string(), database: DumpSource });
-export type DumpedDatabase = z.infer<typeof Dumped>;
+export type DumpCaptureSource = z.infer<typeof Dumped>;
 
 /** A component that the ledger's own code captures in a Lambda (`protocols/<ledger>/on-aws.ts`). */
 const Fetched = z.strictObject({
@@ -79,7 +79,7 @@ export function listRdsSources(components: Readonly<Record<string, CaptureSource
 }
 
 /** Formats a dumped database's address for receipts. If the address is a secret, the secret's ARN is used. */
-export const formatDumpAddress = ({ at, database }: DumpedDatabase): string =>
+export const formatDumpAddress = ({ at, database }: DumpCaptureSource): string =>
   database.urlSecretArn === undefined ? at : `${at}: ${database.urlSecretArn}`;
 
 /** The variable `CAPTURES`, as JSON: sources by node and component. */

@@ -64,7 +64,7 @@ export interface RestartReport {
 }
 
 /** Starts the nodes that a killed backup left stopped, and opens the gates that a killed restore left closed. */
-export async function restartNodesAndReopenGates(
+export async function resumeHaltedNodes(
   ctx: LoadedConfig,
   clock: Clock,
   reportProgress: (line: string) => void = () => {},
@@ -109,7 +109,7 @@ export async function restartStoppedNodesOrWarn(
 ): Promise<RestartReport[]> {
   const blind = describeUnreadableServiceState(ctx);
   if (blind !== undefined) warn(blind);
-  const reports = await restartNodesAndReopenGates(ctx, clock, warn);
+  const reports = await resumeHaltedNodes(ctx, clock, warn);
   for (const { text, remedy } of reports) warn(remedy === undefined ? text : `${text}. ${remedy}`);
   return reports;
 }

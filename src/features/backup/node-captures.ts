@@ -25,7 +25,7 @@ import { createValidatingPositionReader } from './capture/positions.ts';
 import { awaitSnapshotAndStoreReference } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
-import { listRdsSources } from './snapshot-sources.ts';
+import { listSnapshotSources } from './snapshot-sources.ts';
 import { createRunningVolumeCapture } from './volumes/running.ts';
 import {
   assertDatabaseVolumeSafeToSnapshot,
@@ -63,7 +63,7 @@ export function createComponentCaptureFactory(
       };
       return node.chain === undefined ? capture : withChainHeadNote(node.chain.name, ports.vault, capture);
     }
-    const inRds = listRdsSources(node).find((each) => each.component === component);
+    const inRds = listSnapshotSources(node).find((each) => each.component === component);
     if (inRds !== undefined && quiesce !== undefined)
       return createRdsSnapshotCapture(inRds, quiesce, ctx, prepared, { ...ports, env });
     const fetched = listNonDatabaseComponents(node).find((each) => each.component === component);

@@ -18,7 +18,7 @@ import { withServiceStopped } from './capture/halts.ts';
 import { createValidatingPositionReader } from './capture/positions.ts';
 import { type QuietDatabase, type QuietMoment, snapshotWhileWritersStopped } from './capture/quiesce.ts';
 import { createHaltPorts, WRITERS } from './halted-nodes.ts';
-import { listRdsSources, type SnapshotSource } from './snapshot-sources.ts';
+import { listSnapshotSources, type SnapshotSource } from './snapshot-sources.ts';
 import { snapshotVolumes } from './volumes/snapshots.ts';
 
 /** Snapshots by component: of RDS servers, and of the volumes that the config names. */
@@ -46,7 +46,9 @@ export function createOneTimeQuiesceIfConfigured(
   const { env, clock, vault, onBegun } = ports;
   const writers = getSetLedger(node.protocol).writers?.(node);
   if (writers === undefined) return undefined;
-  const sources = plan.waves.flat().flatMap((name) => listRdsSources(node).filter((each) => each.component === name));
+  const sources = plan.waves
+    .flat()
+    .flatMap((name) => listSnapshotSources(node).filter((each) => each.component === name));
   const snapshotRdsServers = async (
     order: CaptureOrder,
     { signal, progress }: CaptureControl,

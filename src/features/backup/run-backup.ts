@@ -16,7 +16,7 @@ import { type LoadedConfig, openEncryption } from '../shared/config.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { buildBackupRunInput, type PreparedNode } from '../shared/nodes.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
-import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { type CaptureEvent, createLocalCaptures } from './capture/captures.ts';
 import type { CapturePorts, Dumper } from './capture/database-capture.ts';
@@ -77,7 +77,7 @@ export async function runSetBackupLocally(
   await assertNoSlotCaseConflict(vault, run.node, request.slot);
   const oldNode = await findReplacedNodeAddressWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
-  const signer = await openSignerAndEndorseEarlierKeys(ctx, vault);
+  const signer = await openVaultSigner(ctx, vault);
   const encryption = await openEncryption(ctx, testRecipient);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();

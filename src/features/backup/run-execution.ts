@@ -34,7 +34,7 @@ const BACKUP_MESSAGES: ExecutionMessages = {
 };
 
 /** Starts the Step Functions execution of a backup run, and waits for its output. */
-export async function startExecutionAndAwaitOutput(
+export async function runExecution(
   ctx: BaseContext,
   run: { readonly node: string; readonly slot: string },
   executions: Executions,

@@ -9,7 +9,7 @@ import {
   type SnapshotBudget,
   type SnapshotLimits,
 } from '../../core/snapshots/budget.ts';
-import { listRdsSources } from './snapshot-sources.ts';
+import { listSnapshotSources } from './snapshot-sources.ts';
 
 /** A snapshot budget, with the problem and remedy if it will be exceeded. */
 export interface CheckedBudget extends SnapshotBudget {
@@ -21,7 +21,7 @@ export interface CheckedBudget extends SnapshotBudget {
  * AWS limits the number of snapshots.
  */
 export function getNodeRetention(config: Config, node: SetNode): RetentionCounts {
-  return (listRdsSources(node).length > 0 ? getSnapshotRetention(config) : config.retention) ?? {};
+  return (listSnapshotSources(node).length > 0 ? getSnapshotRetention(config) : config.retention) ?? {};
 }
 
 /** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */

@@ -10,7 +10,7 @@ export interface SnapshotSource {
   readonly id: string;
 }
 
-export const listRdsSources = ({ components }: SetNode): SnapshotSource[] =>
+export const listSnapshotSources = ({ components }: SetNode): SnapshotSource[] =>
   Object.entries(components).flatMap(([component, { rds, rdsCluster }]): SnapshotSource[] => {
     if (rds !== undefined) return [{ component, kind: 'instance', id: rds }];
     return rdsCluster === undefined ? [] : [{ component, kind: 'cluster', id: rdsCluster }];
@@ -25,7 +25,7 @@ export const describeRdsSnapshotCall = ({ kind, id }: SnapshotSource): string =>
  * it can stop the writers, and never during an import.
  */
 export function assertLocalCaptureSupported({ node }: PreparedNode, isImport = false): void {
-  const [first] = listRdsSources(node);
+  const [first] = listSnapshotSources(node);
   const quiesceSupport = getQuiesceStatus(node);
   if (first === undefined || (quiesceSupport === 'yes' && !isImport)) return;
   throw new NotSupportedYet(

@@ -17,7 +17,7 @@ import {
 } from '../../io/postgres/replication/primary.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { type Session } from '../../io/postgres/sessions/session-port.ts';
-import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
+import { listSnapshotSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import type { Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import type { Check } from './check.ts';
@@ -89,7 +89,7 @@ async function queryRdsReplication(
   prepared: PreparedNode,
   loadTopologyReader: () => Promise<RdsTopologyReader>,
 ): Promise<ReplicationSurvey> {
-  const sources = listRdsSources(prepared.node);
+  const sources = listSnapshotSources(prepared.node);
   const parts: Replicated[] = [];
   const findings: CheckFinding[] = [];
   const readTopology = sources.length === 0 ? undefined : await loadTopologyReader();

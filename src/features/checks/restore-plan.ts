@@ -31,7 +31,7 @@ const CHECKS_COVERED_BY_PLAN = [
 const DEADLINE_SECONDS = 10;
 
 /** Plans a restore after the checks. Their warnings come first, because the plan may be refused. */
-export async function planRestoreAndAssess(
+export async function planAssessedRestore(
   ctx: VaultContext,
   request: RestorePlanRequest,
 ): Promise<AssessedRestorePlan> {

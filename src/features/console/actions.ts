@@ -15,12 +15,12 @@ import type { Context, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type VerifyResult, verifyBackups } from '../verify/verify-backups.ts';
 import type { OutcomeJson, ProblemJson } from './contract.ts';
-import type { Task } from './jobs.ts';
+import type { JobRequest } from './jobs.ts';
 import type { ConsoleSource } from './service.ts';
 
 /** The actions that need the config. Each calls the use case of its command. */
 export function createOperatorActions(base: Context): ConsoleSource['actions'] {
-  const createTask = (title: string, run: (ctx: Context) => Promise<OutcomeJson>): Task => ({
+  const createTask = (title: string, run: (ctx: Context) => Promise<OutcomeJson>): JobRequest => ({
     title,
     run: (caller) => run({ ...base, ...caller }),
   });
@@ -82,7 +82,10 @@ async function addMember(ctx: Context, request: AddMemberRequest): Promise<Outco
 }
 
 /** Verifies one backup, or else each node's newest and all chains. */
-export const createVerifyTask = (ctx: VaultContext, { backup }: { readonly backup?: string | undefined }): Task => ({
+export const createVerifyTask = (
+  ctx: VaultContext,
+  { backup }: { readonly backup?: string | undefined },
+): JobRequest => ({
   title: `Verify ${backup ?? 'the newest backups'}`,
   async run(caller) {
     // Without the checkpoint, because the page says that the bytes were read at this time.

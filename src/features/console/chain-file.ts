@@ -13,7 +13,7 @@ const MAX_BUFFERED_BYTES = 16 * 2 ** 20;
 const REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from a member or the second vault.';
 
 /** Opens a file of blocks that a signed manifest cites. No other object of the vault can be named. */
-export async function openChainFile(reader: VaultReader, { node, seq, name }: ChainFileQuery): Promise<OpenFile> {
+export async function openChainDownload(reader: VaultReader, { node, seq, name }: ChainFileQuery): Promise<OpenFile> {
   const { vault } = reader;
   const manifest = await readSealedManifest(vault, HISTORY, node, seq);
   const cited = manifest?.value.records.find(({ key }) => key === getRecordKey(node, name));

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { BlockRef, Evidence } from '../../core/chain/chain.ts';
+import { BlockRef, EndEvidence } from '../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../core/chain/observations.ts';
 import { ChainSettings } from '../../core/chain/settings.ts';
 import { Assessment, Confirmation } from '../../core/findings.ts';
@@ -193,7 +193,7 @@ const Chain = z.object({
   sealedAt: z.string().nullable(),
   backlog: Backlog.nullable(),
   replaced: z.array(Replaced.extend({ at: z.string(), set: z.string() })),
-  evidence: Evidence.nullable(),
+  evidence: EndEvidence.nullable(),
   /** The files of the newest backups, newest first. */
   files: z.array(
     z.object({
@@ -295,7 +295,7 @@ const Period = z.object({ from: z.iso.date(), to: z.iso.date() }).partial();
 /** The most backups whose files the Chain view lists. The download has them all. */
 export const MAX_CHAIN_BACKUPS = 320;
 
-/** `GET /api/views/NAME` takes `query`, and returns a `Snapshot` of `data`. */
+/** `GET /api/views/NAME` takes `query`, and returns a `CachedView` of `data`. */
 export const VIEWS = {
   /** `partial` asks only the vault, so it does not wait for a node. */
   overview: { query: z.object({ partial: z.stringbool().optional() }), data: Overview },
@@ -334,7 +334,7 @@ export type ViewName = keyof typeof VIEWS;
 export type ViewQuery<Name extends ViewName> = z.infer<(typeof VIEWS)[Name]['query']>;
 export type ViewData<Name extends ViewName> = Json<(typeof VIEWS)[Name]['data']>;
 
-export interface Snapshot<Data> {
+export interface CachedView<Data> {
   readonly data: Data;
   readonly readAt: string;
   /** When the data should long have been read again. */

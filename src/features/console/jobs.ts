@@ -5,7 +5,7 @@ import type { ActionJson, JobJson, OutcomeJson } from './contract.ts';
 /** Who runs a task, and where its progress goes. */
 export type Caller = Pick<BaseContext, 'actor' | 'report'>;
 
-export interface Task {
+export interface JobRequest {
   readonly title: string;
   readonly run: (caller: Caller) => Promise<OutcomeJson>;
 }
@@ -13,7 +13,7 @@ export interface Task {
 /** Runs actions in the background, because a backup outlasts any request. */
 export interface JobRunner {
   /** Starts the task, unless the same action is still running. `by` is the person of a shared console. */
-  start(action: ActionJson, task: Task, by: string | null): JobJson;
+  start(action: ActionJson, task: JobRequest, by: string | null): JobJson;
   /** The running jobs and the newest finished ones, oldest first. */
   list(): JobJson[];
   waitUntilIdle(): Promise<void>;
@@ -28,7 +28,7 @@ export function createJobRunner(owner: Caller, onFinished: () => void): JobRunne
   const running = new Set<Promise<void>>();
   let lastId = 0;
 
-  async function runJob(job: JobJson, task: Task): Promise<void> {
+  async function runJob(job: JobJson, task: JobRequest): Promise<void> {
     const warnings: string[] = [];
     const log = (text: string) =>
       job.by !== null && owner.report({ type: 'progress', message: `console: ${job.by}: ${job.title}: ${text}` });

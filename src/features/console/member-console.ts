@@ -1,6 +1,6 @@
 import { quoteShellArg, quoteShellPath } from '../../core/shell-quote.ts';
 import { toFingerprint } from '../../vault/trust.ts';
-import type { MemberAddress } from '../members/client/client.ts';
+import type { MemberApiAddress } from '../members/client/client.ts';
 import * as own from '../members/client/member.ts';
 import { buildOwnTemplate } from '../members/client/template.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -8,7 +8,7 @@ import { readPublicKeys } from '../shared/signing-keys.ts';
 import { verifyOwnCopy } from '../verify/own-copy.ts';
 import { describeVerification, succeed } from './actions.ts';
 import type { OutcomeJson, ViewData } from './contract.ts';
-import type { Task } from './jobs.ts';
+import type { JobRequest } from './jobs.ts';
 import { listKnownSecrets } from './redact.ts';
 import {
   type ConsoleOptions,
@@ -19,7 +19,7 @@ import {
 } from './service.ts';
 import { readRunbook } from './views/runbook.ts';
 
-export interface MemberConsoleOptions extends ConsoleOptions, MemberAddress {
+export interface MemberConsoleOptions extends ConsoleOptions, MemberApiAddress {
   /** The operator's keys. Without them the copy cannot be verified. */
   readonly publicKey?: readonly string[];
   readonly remember?: string;
@@ -42,7 +42,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
     ctx.formatCommand([...argv, '--api', quoteShellArg(client.api), '--member', client.member]);
   let verification: ViewData<'copy'>['verification'] = null;
 
-  const createTask = (title: string, run: (client: own.MemberClient) => Promise<OutcomeJson>): Task => ({
+  const createTask = (title: string, run: (client: own.MemberClient) => Promise<OutcomeJson>): JobRequest => ({
     title,
     run: ({ report }) => run({ ...client, report }),
   });

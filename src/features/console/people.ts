@@ -6,7 +6,7 @@ import type { Context } from '../shared/context.ts';
 import type { PersonJson } from './contract.ts';
 
 /** Finds out from the config's provider who a person is, and what they may do. */
-export interface IdentityProvider {
+export interface SignInProvider {
   /** Resolves to the provider's page, and to what `finish` needs. */
   begin(asksAgain: boolean): Promise<{ readonly url: string; readonly challenge: oidc.Challenge }>;
   /** `role` is undefined for a person who is neither a viewer nor an operator. */
@@ -24,7 +24,7 @@ export function createIdentityProvider(
   ctx: Pick<Context, 'clock' | 'secrets'>,
   config: ConsoleConfig,
   redirectUri: string,
-): IdentityProvider {
+): SignInProvider {
   const cache = createCache(ctx.clock);
   const { issuer, clientSecret: secret } = config.oidc;
   const connect = () =>

@@ -6,19 +6,19 @@ import { describeError } from '../shared/describe-error.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import {
   Action,
+  type CachedView,
   ChainFileQuery,
   ConsoleState,
   type ConsoleStateJson,
   type JobJson,
   type PersonJson,
   type ProblemJson,
-  type Snapshot,
   VIEWS,
   type ViewData,
   type ViewName,
   type ViewQuery,
 } from './contract.ts';
-import { createJobRunner, type Task } from './jobs.ts';
+import { createJobRunner, type JobRequest } from './jobs.ts';
 import { redactJson } from './redact.ts';
 
 /**
@@ -27,7 +27,7 @@ import { redactJson } from './redact.ts';
  */
 export interface ConsoleService {
   readState(person?: PersonJson): Promise<ConsoleStateJson>;
-  readView(name: string, query: unknown): Promise<Snapshot<unknown>>;
+  readView(name: string, query: unknown): Promise<CachedView<unknown>>;
   startAction(request: unknown, person?: PersonJson): JobJson;
   openChainFile(query: unknown, person?: PersonJson): Promise<OpenFile>;
   /** Begins to read the first view, while the user is still opening the link. */
@@ -61,7 +61,7 @@ export interface ConsoleSource {
   readonly firstView: ViewName;
   readonly views: { readonly [Name in ViewName]?: (query: ViewQuery<Name>) => Promise<ViewData<Name>> };
   readonly openChainFile?: (query: ChainFileQuery) => Promise<OpenFile>;
-  readonly actions: { readonly [Kind in Action['kind']]?: (action: Extract<Action, { kind: Kind }>) => Task };
+  readonly actions: { readonly [Kind in Action['kind']]?: (action: Extract<Action, { kind: Kind }>) => JobRequest };
 }
 
 export const ActionNotAllowed = defineError('ActionNotAllowed', 'refused');
@@ -125,7 +125,7 @@ export function createConsoleService(
       if (!allowActions)
         throw new ActionNotAllowed('this console is read-only', 'Start it again with --allow-actions.');
       const action = parseRequest(Action, request);
-      const createTask = source.actions[action.kind] as ((action: Action) => Task) | undefined;
+      const createTask = source.actions[action.kind] as ((action: Action) => JobRequest) | undefined;
       if (createTask === undefined) {
         const remedy = 'An operator’s actions need the config; verifying needs --public-key or the config.';
         throw new ActionNotAllowed(`this console cannot run the action ${action.kind}`, remedy);

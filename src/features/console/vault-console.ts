@@ -6,7 +6,7 @@ import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { createOperatorActions, createVerifyTask } from './actions.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
-import { openChainFile } from './chain-file.ts';
+import { openChainDownload } from './chain-file.ts';
 import { listKnownSecrets } from './redact.ts';
 import {
   type ConsoleOptions,
@@ -22,7 +22,7 @@ import { readBackup, readBackups, readRetention } from './views/backups.ts';
 import { readChain, readHistoryDownload } from './views/chain.ts';
 import { createDaysReader } from './views/days.ts';
 import { readFailures } from './views/failures.ts';
-import { readMembers } from './views/members.ts';
+import { readMembersView } from './views/members.ts';
 import { createOverviewReader } from './views/overview.ts';
 import { readRecovery } from './views/recovery.ts';
 import { readReport } from './views/report.ts';
@@ -125,12 +125,12 @@ function createVaultSource(
       chain: withReader(readChain),
       history: withReader(readHistoryDownload),
       failures: withReader(readFailures),
-      members: withReader(readMembers),
+      members: withReader(readMembersView),
       recovery: withReader(readRecovery),
       report: withReader(readReport),
       runbook: readRunbook,
     },
-    openChainFile: withReader(openChainFile),
+    openChainFile: withReader(openChainDownload),
     actions: {
       verify: (action) => createVerifyTask(ctx, action),
       ...(configured && createOperatorActions(configured)),

@@ -14,7 +14,7 @@ import {
 } from '../../core/checks/results.ts';
 import type { ErrorKind } from '../../core/errors.ts';
 import type { Assessment } from '../../core/findings.ts';
-import { restartNodesAndReopenGates } from '../backup/halted-nodes.ts';
+import { resumeHaltedNodes } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
 import { haltedCheck } from '../checks/halted.ts';
 import { IDENTITY_HERE } from '../checks/machine.ts';
@@ -62,7 +62,7 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
     publicKeys: ctx.access.publicKey === undefined ? undefined : await ctx.readTrustedKeys(),
   };
   // The only change that `doctor` makes: such a node cannot wait.
-  const restarts = await restartNodesAndReopenGates(ctx, ctx.clock);
+  const restarts = await resumeHaltedNodes(ctx, ctx.clock);
   let announcement: NodeJS.Timeout | undefined;
   const runChecks = createCheckRunner(ctx, {
     reach: Object.keys(NEEDS) as Need[],

@@ -34,7 +34,7 @@ export interface BegunRotation {
 }
 
 /** Backs up a node with its new key, verifies the set in every vault, and says whether the old key may be revoked. */
-export async function backUpAndCheckNewKey(ctx: Context, request: BeginRotationRequest): Promise<BegunRotation> {
+export async function beginRotation(ctx: Context, request: BeginRotationRequest): Promise<BegunRotation> {
   const { node, key, current } = await findNodeHoldingKey(ctx, request.key, request.node);
   const vault = await ctx.openVault();
   const now = ctx.clock.now();

@@ -11,7 +11,7 @@ import type { Vault } from '../../core/vault.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
-import { listRdsSources } from '../backup/snapshot-sources.ts';
+import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';
 import { createPgBackRestVerifier } from '../verify/pgbackrest.ts';
 import { createVolumeSnapshotVerifier } from '../verify/volume-snapshots.ts';
@@ -24,7 +24,7 @@ const listSnapshotArtifacts = ({ value }: StoredManifest) =>
 
 /** Checks that RDS still has each snapshot of a set: the vault has only references to them. */
 export async function checkRdsSnapshots(vault: Vault, node: SetNode, set: StoredManifest): Promise<Blocker[]> {
-  const sources = new Map(listRdsSources(node).map(({ component, id }) => [component, id]));
+  const sources = new Map(listSnapshotSources(node).map(({ component, id }) => [component, id]));
   const again = `Run \`ledgerhold rotation begin --node ${set.value.node} --key NEW_KEY\`.`;
   const blockers: Blocker[] = [];
   for (const { component, artifact } of listSnapshotArtifacts(set)) {

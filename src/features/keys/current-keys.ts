@@ -5,7 +5,7 @@ import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { queryInventory } from '../../protocols/canton/inventory.ts';
 import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../protocols/canton/keys.ts';
-import { listRdsSources } from '../backup/snapshot-sources.ts';
+import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
@@ -56,7 +56,7 @@ export async function readCurrentKeys(ctx: Context, node: SetNode): Promise<Curr
 }
 
 function listRdsPartsWithKeys(ctx: Context, node: SetNode): ConfiguredPart[] {
-  const inRds = listRdsSources(node).map(({ component }) => component);
+  const inRds = listSnapshotSources(node).map(({ component }) => component);
   const parts = listConfiguredDatabasesWithInvariants(ctx).filter(
     (part) => part.node === node.name && inRds.includes(part.component),
   );

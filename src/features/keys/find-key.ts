@@ -1,7 +1,7 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { findKeyHolders, type Holder, type KeysByComponent } from '../../core/rotation/compare.ts';
+import { findKeyHolders, type KeyHolder, type KeysByComponent } from '../../core/rotation/compare.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { type CurrentKeys, readCurrentKeys } from './current-keys.ts';
@@ -73,7 +73,7 @@ function createKeyNotFoundError(
   );
 }
 
-function createAmbiguousKeyError(fingerprintPrefix: string, holders: readonly Holder[]) {
+function createAmbiguousKeyError(fingerprintPrefix: string, holders: readonly KeyHolder[]) {
   const places = holders.map(({ node, component, key }) => `${node}/${component} (${key})`);
   return new KeyNotFound(
     `several places have a private key ${fingerprintPrefix}: ${places.join(', ')}`,

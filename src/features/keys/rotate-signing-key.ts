@@ -10,7 +10,7 @@ import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { endorseKey } from '../../vault/trust.ts';
 import type { Context } from '../shared/context.ts';
 import { FileNotWritten } from '../shared/new-file.ts';
-import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 
@@ -56,7 +56,7 @@ export async function createAndEndorseNextSigningKey(
 
 async function openCurrentSigner(ctx: Context, vault: Vault): Promise<Signer> {
   try {
-    return await openSignerAndEndorseEarlierKeys(ctx, vault);
+    return await openVaultSigner(ctx, vault);
   } catch (cause) {
     if (!(cause instanceof KeyFileUnusable)) throw cause;
     const remedy =

@@ -3,7 +3,7 @@ import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
 import { OtherReplica, TargetAway } from './errors.ts';
 import { createSelfSignedTlsCredentials, getPeerPin } from './identity.ts';
-import type { AnyWrite, NewestState, NodeReport, ReplicaStatus, Target } from './ports.ts';
+import type { AnyWrite, NewestState, NodeReport, ReplicaStatus, WriteTarget } from './ports.ts';
 import { RequestChannel } from './request-channel.ts';
 import { packWrite } from './statements.ts';
 import { encodeFrame, encodeFrameInSlices, encodeUint32, KIND, PROTOCOL } from './wire.ts';
@@ -27,7 +27,7 @@ export interface ReplicaOptions extends ReplicaAddress {
 }
 
 /** A connection to a replica. Once it has ended, every call rejects with `TargetAway`: connect again. */
-export interface Replica extends Target {
+export interface Replica extends WriteTarget {
   /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
   status(): Promise<ReplicaStatus>;

@@ -1,6 +1,6 @@
 import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
-import { findDifferentTable, iterateRows, type Row } from './log/compare.ts';
+import { findDifferentTable, iterateRows, type SqliteRow } from './log/compare.ts';
 
 /**
  * Describes the first table and row that differ between two databases, such as `channels, where id = 7`. Only primary
@@ -18,7 +18,7 @@ export function describeFirstDifferingRow(databaseFile: string, otherDatabaseFil
     const row = rows.next().value;
     const otherRow = others.next().value;
     if (isDeepStrictEqual(row, otherRow)) continue;
-    const found: Row = row ?? otherRow ?? {};
+    const found: SqliteRow = row ?? otherRow ?? {};
     const key = listPrimaryKeyColumns(one, table).map((column) => `${column} = ${formatSqlValue(found[column])}`);
     return `${table}, ${key.length === 0 ? `row ${n}` : `where ${key.join(' and ')}`}`;
   }

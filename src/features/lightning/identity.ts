@@ -11,7 +11,7 @@ import type { Sha256 } from '../../core/names.ts';
 import { sha256 } from '../../io/digest.ts';
 
 /** The key and certificate that `tls` needs to authenticate this side. */
-export interface Credentials {
+export interface TlsCredentials {
   readonly key: string;
   readonly cert: string;
 }
@@ -38,7 +38,7 @@ const hashPublicKey = (key: KeyObject): Sha256 => sha256(key.export({ type: 'spk
  * Wraps the key in a self-signed certificate, which TLS requires. Peers compare only the key, so the certificate is
  * created at each start, and its name and validity dates do not matter.
  */
-export function createSelfSignedTlsCredentials(privateKeyPem: string): Credentials {
+export function createSelfSignedTlsCredentials(privateKeyPem: string): TlsCredentials {
   const privateKey = createPrivateKey(privateKeyPem);
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const algorithm = encodeSequence(OID.ecdsaWithSha256);

@@ -18,7 +18,7 @@ export interface PackedWrite {
 export type AnyWrite = Write | PackedWrite;
 
 /** Where writes are stored: a replica, a local journal, a vault. */
-export interface Target {
+export interface WriteTarget {
   /** The version of the newest write that it holds. Undefined if it holds none. */
   newest(): Promise<number | undefined>;
   /**

@@ -9,10 +9,10 @@ import { assertSeparateFolder } from './folders.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
 import { getOperatorAwsAccount } from './open-destination.ts';
 import { openOrInitializeMemberRegistry } from './registry.ts';
-import { type DestinationOptions, resolveDestination } from './resolve-destination.ts';
+import { type MemberDestinationOptions, resolveDestination } from './resolve-destination.ts';
 import { enableDeliveries, storeMemberAction } from './update.ts';
 
-export interface AddMemberRequest extends DestinationOptions {
+export interface AddMemberRequest extends MemberDestinationOptions {
   readonly member: string;
   /** Makes the member a backup target if the check passes. */
   readonly deliver?: boolean;

@@ -19,7 +19,7 @@ import {
 import { isDamageError } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openVault } from '../shared/vaults.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';
@@ -43,7 +43,7 @@ export async function deliverLocally(
   registry: OpenRegistry,
   { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
 ): Promise<LocalDelivery> {
-  const signer = await openSignerAndEndorseEarlierKeys(registry.ctx, registry.vault);
+  const signer = await openVaultSigner(registry.ctx, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
   const selected = (await listMembersServedByThisMachine(registry, members)).filter(takes);
   const behind = selected.length === 0 ? undefined : await findRunsOnlyInSecondVault(registry);

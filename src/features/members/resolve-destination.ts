@@ -10,7 +10,7 @@ import { formatVaultLocation } from '../shared/vaults.ts';
 import { findListedStore, getOperatorPartition } from './open-destination.ts';
 
 /** A folder, or the fields of a bucket. The member's entry in the config supplies what is absent. */
-export interface DestinationOptions {
+export interface MemberDestinationOptions {
   /** A relative path starts at the config's folder. */
   readonly folder?: string;
   readonly bucket?: string;
@@ -24,7 +24,7 @@ export interface DestinationOptions {
 export function resolveDestination(
   ctx: LoadedConfig,
   memberId: string,
-  options: DestinationOptions,
+  options: MemberDestinationOptions,
 ): MemberDestination {
   const { config, path } = ctx;
   if (!MemberId.safeParse(memberId).success) {

@@ -7,7 +7,7 @@ import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { BaseContext, Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openPlanVault } from '../shared/vaults.ts';
-import { verifyPlanAndRecordApproval } from './apply/fence/approval.ts';
+import { approvePlan } from './apply/fence/approval.ts';
 import { createFenceStatement } from './fence-statement.ts';
 import { readPlan } from './plan-file.ts';
 
@@ -40,5 +40,5 @@ export async function approveRestore(
     signal: ctx.signal,
     signer: await openSigner(ctx),
   };
-  return { approval: await verifyPlanAndRecordApproval(plan, { user: ctx.actor, by }, options) };
+  return { approval: await approvePlan(plan, { user: ctx.actor, by }, options) };
 }

@@ -21,7 +21,7 @@ import { openVault, openVaultAt } from '../shared/vaults.ts';
 import { openBlockFile } from './apply/chain/block-file.ts';
 import { listSavedBlockFiles, saveSurvivorBlocks } from './apply/chain/saved-blocks.ts';
 import {
-  type Branch,
+  type BlockHashSource,
   compareSurvivorWithBackup,
   markSurvivorsOffHighestBranch,
   openHistoryBranch,
@@ -72,7 +72,7 @@ export function findChainConfig(
   return configured.config.nodes.filter(isChainNode).find(({ name }) => name === node);
 }
 
-export interface SurveyOptions {
+export interface ChainSurveyOptions {
   /** More survivors: URLs of nodes, and files of exported blocks. */
   readonly named?: readonly string[] | undefined;
   /** Saves the survivors' blocks in this folder, and counts those that are saved there as survivors. */
@@ -90,7 +90,7 @@ export async function compareLiveNodesWithBackup(
   configured: LoadedConfig | undefined,
   chain: SurveyedChain,
   genesis: unknown,
-  { named = [], folder }: SurveyOptions = {},
+  { named = [], folder }: ChainSurveyOptions = {},
 ): Promise<Survey> {
   const config = findChainConfig(configured, chain);
   const backup = openHistoryBranch(chain.vault, chain.records);
@@ -135,7 +135,7 @@ export async function compareLiveNodesWithBackup(
   return { survivors, conflicts, saved };
 }
 
-function toNamedFile(path: string, backup: Branch): Candidate {
+function toNamedFile(path: string, backup: BlockHashSource): Candidate {
   let opened: Promise<LiveNode> | undefined;
   return { name: path, kind: 'file', open: () => (opened ??= openBlockFile(path, backup)) };
 }

@@ -14,10 +14,10 @@ import {
   listPostRollbackWaits,
 } from './plan/failover/follow-ups.ts';
 import {
-  checkOldPrimariesAndReadStandbys,
   hasStandby,
+  planStandbyMoves,
   type StandbyMove,
-  type Survivor,
+  type SurvivingComponent,
   tryReadSurvivorPosition,
 } from './plan/failover/successors.ts';
 import {
@@ -60,12 +60,12 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
   const parts = listConfiguredDatabasesWithInvariants(ctx);
   const lost = selectLostParts(parts, request.lost);
   const invariants = listInvariants(parts);
-  const moved = await checkOldPrimariesAndReadStandbys(ctx, lost, request.statement);
+  const moved = await planStandbyMoves(ctx, lost, request.statement);
   // Read readers before their sources, because surviving components may still advance.
   const others = listAffectedPartsReadersFirst(parts, invariants, new Set(lost.map(({ id }) => id))).flatMap((id) => {
     return parts.find((part) => part.id === id && !lost.includes(part)) ?? [];
   });
-  const survivors: Survivor[] = [];
+  const survivors: SurvivingComponent[] = [];
   for (const part of others) survivors.push(await tryReadSurvivorPosition(ctx, part));
   const { open, ...compared } = assessFailover([...moved, ...survivors], invariants);
   const remedies = new Map(survivors.map(({ id, remedy }) => [id, remedy]));

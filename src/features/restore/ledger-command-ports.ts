@@ -15,7 +15,7 @@ import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
-import { openSignerAndEndorseEarlierKeys } from '../shared/signing-keys.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import { formatActorWithHostname } from './fence-statement.ts';
@@ -67,7 +67,7 @@ export function createLedgerCommandPorts(
       signal,
       network: ctx.config.network,
       node: node.name,
-      signer: () => openSignerAndEndorseEarlierKeys(ctx, vault),
+      signer: () => openVaultSigner(ctx, vault),
       trust: async () => loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys()),
       encryption: () => openEncryption(ctx),
       decryption: () => openDecryption(ctx, identity),

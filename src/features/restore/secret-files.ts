@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { access, constants, type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { succeeds } from '../../io/async/succeeds.ts';
 import { unpackTar } from '../../io/compression/unpack.ts';
 import { getWriteRemedy } from '../../io/file-errors.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -22,7 +23,7 @@ export async function writeSecretFile(
     throw new FileNotWritten(`${path} cannot be written`, 'Name another file with --to.', { cause });
   });
   try {
-    await writeChunksSyncAndClose(file, path, bytes, signal);
+    await writeDurably(file, path, bytes, signal);
     await link(unfinished, path).catch((cause: NodeJS.ErrnoException) => {
       if (cause.code === 'EEXIST') throw createFileExistsError(path, { cause });
       throw new FileNotWritten(`${path} cannot be created`, 'Name a file on another file system with --to.', {
@@ -92,16 +93,12 @@ export async function assertPathFree(path: string): Promise<void> {
 }
 
 /** An early check that avoids needless decryption. Any error counts as absent: the later write reports it. */
-const doesPathExist = (path: string): Promise<boolean> =>
-  lstat(path).then(
-    () => true,
-    () => false,
-  );
+const doesPathExist = (path: string): Promise<boolean> => succeeds(lstat(path));
 
 const createFileExistsError = (path: string, options?: ErrorOptions) =>
   new FileExists(`${path} exists; it was left as it is`, 'Name another file with --to.', options);
 
-async function writeChunksSyncAndClose(
+async function writeDurably(
   file: FileHandle,
   path: string,
   bytes: AsyncIterable<Uint8Array>,

@@ -66,7 +66,7 @@ const WORK_ALARM =
   /\/(RUN_FAILED|ORDER_VIOLATED|CONSENSUS_STALLED|DISK_TOO_FULL|RETENTION_FAILED|SECOND_VAULT_BEHIND)$/;
 
 /** The notifications that wait for a channel. */
-export interface Backlog {
+export interface NotificationBacklog {
   readonly channel: string;
   readonly count: number;
   /** Why the last attempt failed. */
@@ -86,7 +86,7 @@ export interface AlarmBoard {
   isRaised(alarm: string, node: string): boolean;
   listRaised(): RaisedAlarm[];
   /** One for each channel. */
-  listBacklogs(): Backlog[];
+  listBacklogs(): NotificationBacklog[];
   /** Whether none of this process's own work has failed. */
   isQuiet(): boolean;
   /** Sends queued notifications, except to a channel that failed less than a minute ago. */
@@ -198,7 +198,7 @@ const MAX_STUCK_SKIPS = 3;
 
 interface Outbox {
   put(notification: Notification): void;
-  getBacklog(): Backlog;
+  getBacklog(): NotificationBacklog;
   flush(signal: AbortSignal): Promise<void>;
 }
 

@@ -1,12 +1,12 @@
 import { isServeAlarm } from '../../core/alarms/alarms.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Assessment, HealthFinding } from '../../core/findings.ts';
+import type { Pause } from '../../io/async/time-limit.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import type { ListedCheck } from '../checks/check.ts';
 import { CHECKS } from '../checks/registry.ts';
 import type { AlarmBoard, FoundAlarm, RaisedAlarm } from './alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
-import type { Pause } from './turns.ts';
 
 export interface MonitorPorts {
   readonly alarms: AlarmBoard;

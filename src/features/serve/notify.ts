@@ -24,7 +24,7 @@ const COMMAND_TIMEOUT_SECONDS = 60;
 /** The only variables that a command gets from our environment, which may hold secrets. */
 const INHERITED_VARIABLES = ['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR'] as const;
 
-export interface CommandOptions {
+export interface NotifyCommandOptions {
   /** Program and arguments, without a shell. */
   readonly argv: readonly string[];
   readonly cwd: string;
@@ -35,7 +35,7 @@ export interface CommandOptions {
  * Runs a program with the notification as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _STATE, _NETWORK, _NODE
  * and _WHAT in its environment. The program must exit with status 0 within a minute.
  */
-export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: CommandOptions): Receiver {
+export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: NotifyCommandOptions): Receiver {
   const inherited = Object.fromEntries(
     INHERITED_VARIABLES.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
   );

@@ -29,7 +29,7 @@ import { openPhysicalBackupJanitor } from '../shared/pgbackrest.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import { type ServeContext } from './context.ts';
-import type { RetentionSummary } from './slot-work.ts';
+import type { RetentionOutcome } from './slot-work.ts';
 
 /** What retention would remove. Nothing is written before `apply`. */
 export interface PreparedRetention {
@@ -43,7 +43,7 @@ export async function applyNodeRetention(
   ctx: ServeContext,
   node: string,
   signal: AbortSignal,
-): Promise<RetentionSummary> {
+): Promise<RetentionOutcome> {
   try {
     const { damaged, apply } = await prepareNodeRetention(ctx, node);
     return { done: describeRetention(await apply(signal)), damaged };

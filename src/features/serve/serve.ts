@@ -5,7 +5,7 @@ import { toSlot } from '../../core/time/schedule.ts';
 import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { probeStateFolder } from '../shared/state.ts';
-import type { Backlog } from './alarm-board.ts';
+import type { NotificationBacklog } from './alarm-board.ts';
 import { logProgress, logWarning } from './context.ts';
 import type { ServeFailure } from './failures.ts';
 import { withHeartbeat } from './heartbeat.ts';
@@ -49,7 +49,7 @@ export async function serveOnce(ctx: Context): Promise<ServeResult> {
   return { slots, failures, errors: [...errors, ...failures.map(({ error }) => error)], shortcomings, assessment };
 }
 
-function toUnsentFailure({ channel, count, error: cause }: Backlog): ServeFailure[] {
+function toUnsentFailure({ channel, count, error: cause }: NotificationBacklog): ServeFailure[] {
   if (count === 0 || cause === undefined) return [];
   const message = `${channel} has not accepted ${count === 1 ? 'a notification' : `${count} notifications`}: ${cause.message}`;
   const error = new NotificationFailed(message, `${cause.remedy} The next \`serve\` tries again.`, { cause });

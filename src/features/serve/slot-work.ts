@@ -22,7 +22,7 @@ export type RunResult =
   | { readonly outcome: 'running' };
 
 /** The result of retention: lines for the log, and damaged sets. */
-export interface RetentionSummary {
+export interface RetentionOutcome {
   readonly done: readonly string[];
   readonly damaged: readonly string[];
 }
@@ -32,7 +32,7 @@ export interface SlotSteps {
   isSealed(node: string, slot: string): Promise<boolean>;
   /** Rejects with the error that ended the run, after all of its steps have stopped. */
   backup(node: string, slot: string, signal: AbortSignal): Promise<RunResult>;
-  retain(node: string, signal: AbortSignal): Promise<RetentionSummary>;
+  retain(node: string, signal: AbortSignal): Promise<RetentionOutcome>;
   /** Copies missing objects to the second vault. Resolves to lines for the log. Absent without a second vault. */
   copy?(signal: AbortSignal, nodes: readonly string[]): Promise<readonly string[]>;
 }

@@ -1,8 +1,7 @@
 import pLimit from 'p-limit';
 import type { Clock } from '../../core/ports.ts';
+import { type Pause, settlesWithin } from '../../io/async/time-limit.ts';
 import type { ServedNode } from './node-schedule.ts';
-
-export type Pause = (seconds: number, signal: AbortSignal) => Promise<void>;
 
 /** Runs that start together. More would only share the same disk. */
 const RUN_CONCURRENCY = 2;
@@ -33,7 +32,7 @@ export function createRunQueue(nodes: readonly ServedNode[], clock: Clock, pause
   const states = new Map(nodes.map(({ name }) => [name, { idleUntil: 0, ended: Promise.withResolvers<void>() }]));
   const run = <T>(work: () => Promise<T>) => {
     const result = Promise.withResolvers<T>();
-    const turn = limit(() => waitAtMost(turnSeconds, work().then(result.resolve, result.reject), pause));
+    const turn = limit(() => settlesWithin(turnSeconds, work().then(result.resolve, result.reject), pause));
     turns.add(turn);
     void turn.then(() => turns.delete(turn));
     return result.promise;
@@ -46,7 +45,8 @@ export function createRunQueue(nodes: readonly ServedNode[], clock: Clock, pause
       .flatMap((each) => states.get(each) ?? [])
       .filter(({ idleUntil }) => idleUntil <= now.getTime());
     const seconds = Math.max(MIN_READER_WAIT_SECONDS, schedule.everySeconds / 4);
-    if (busy.length > 0) await waitAtMost(seconds, Promise.all(busy.map((each) => each.ended.promise)), pause, signal);
+    if (busy.length > 0)
+      await settlesWithin(seconds, Promise.all(busy.map((each) => each.ended.promise)), pause, signal);
     try {
       return await run(work);
     } finally {
@@ -57,23 +57,6 @@ export function createRunQueue(nodes: readonly ServedNode[], clock: Clock, pause
   return {
     run,
     runAfterReaders,
-    waitUntilIdle: async () => void (await waitAtMost(turnSeconds, Promise.all(turns), pause)),
+    waitUntilIdle: async () => void (await settlesWithin(turnSeconds, Promise.all(turns), pause)),
   };
-}
-
-/** Resolves to true when `event` has settled, or to false after `seconds` or when `signal` aborts. Never rejects. */
-export async function waitAtMost(
-  seconds: number,
-  event: Promise<unknown>,
-  pause: Pause,
-  signal?: AbortSignal,
-): Promise<boolean> {
-  const timer = new AbortController();
-  const elapsed = pause(seconds, signal === undefined ? timer.signal : AbortSignal.any([signal, timer.signal]));
-  const hasSettled = await Promise.race([
-    Promise.allSettled([event]).then(() => true),
-    Promise.allSettled([elapsed]).then(() => false),
-  ]);
-  timer.abort();
-  return hasSettled;
 }

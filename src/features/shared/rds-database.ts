@@ -1,7 +1,7 @@
 import type { SetNode } from '../../config/nodes.ts';
 import type { ComponentName } from '../../core/names.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
-import { buildRestoreTags, type Endpoint, getNextRdsRestoreStep } from '../../core/restore/rds.ts';
+import { buildRestoreTags, getNextRdsRestoreStep, type RdsEndpoint } from '../../core/restore/rds.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import type { LoadedConfig } from './config.ts';
 import { resolvePostgresSource } from './nodes.ts';
@@ -57,7 +57,7 @@ function findRdsTarget({ components }: RestorePlan, component: string) {
 }
 
 /** Replaces the host and port of a database URL. */
-export function withEndpoint(url: string, { host, port }: Endpoint): string {
+export function withEndpoint(url: string, { host, port }: RdsEndpoint): string {
   const moved = new URL(url);
   moved.hostname = host;
   moved.port = String(port);

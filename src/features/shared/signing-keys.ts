@@ -59,7 +59,7 @@ async function readPublicKeyFile(path: string, toAbsolutePath: (relative: string
  * Opens the signing key for this vault, and signs the earlier keys that were used here. The current public key then
  * suffices to verify everything.
  */
-export async function openSignerAndEndorseEarlierKeys(ctx: LoadedConfig, vault: Vault): Promise<Signer> {
+export async function openVaultSigner(ctx: LoadedConfig, vault: Vault): Promise<Signer> {
   const signer = await openSigner(ctx);
   const earlier = await readEarlierPublicKeys(ctx);
   if (earlier.length === 0) return signer;

@@ -11,7 +11,7 @@ import { openChainFile } from '../../vault/chain/file.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { describeCommittedRanges } from './committed-ranges.ts';
-import { type Genesis, readConsensusFromNodeGenesis, verifyGenesisAndGetConsensus } from './genesis.ts';
+import { type Genesis, readConsensusFromNodeGenesis, readVerifiedConsensus } from './genesis.ts';
 import {
   getRecordChainFileKey,
   toBlockFindingOrRethrow,
@@ -41,7 +41,7 @@ export function createChainVerifier(
       first,
       async (blocks) => {
         const genesis = geneses.get(first.node);
-        if (genesis !== undefined) return await verifyGenesisAndGetConsensus(genesis, blocks);
+        if (genesis !== undefined) return await readVerifiedConsensus(genesis, blocks);
         cached ??= { config: findConfigOrWarn(ctx) };
         return await readConsensusFromConfiguredGenesis(cached.config, first, blocks);
       },

@@ -6,9 +6,9 @@ import type { Finding } from '../../core/proof.ts';
 import {
   buildSeenRecord,
   compareManifestLogs,
-  type ManifestLog,
   mergeSeenRecords,
   type Seen,
+  type SeenLog,
   verifyNoFork,
   verifyNoRollbackOrFork,
 } from '../../core/seen.ts';
@@ -18,7 +18,7 @@ import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../../vault/trust.ts';
-import { addFindingsAndRecomputeStatus, type VerifyReport } from '../../vault/verify/verify.ts';
+import { type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -55,7 +55,7 @@ interface VaultToCompare {
 /** Another copy of the same histories. */
 interface OtherCopy {
   readonly where: string;
-  readonly trails: readonly ManifestLog[];
+  readonly trails: readonly SeenLog[];
   /** Why some of this copy's histories could not be compared. */
   readonly findings: readonly Finding[];
 }
@@ -75,7 +75,7 @@ export async function readSavedStateAndOtherCopies(
 }
 
 /** Compares a verified vault with the baselines, and remembers its state if nothing is wrong. */
-export async function compareWithBaselinesAndSaveState(
+export async function verifyAgainstBaselines(
   ctx: BaseContext,
   { file, seen, copies }: Baselines,
   report: VerifyReport,
@@ -89,7 +89,7 @@ export async function compareWithBaselinesAndSaveState(
     chains: trails.flatMap(({ node, seals }) => seals.slice(-1).map((head) => ({ node, ...head }))),
   }));
   if (file === undefined) return { findings, compared };
-  const combined = addFindingsAndRecomputeStatus(report, findings);
+  const combined = withVaultFindings(report, findings);
   const conflicts = await saveSeenManifestsIfVerified(ctx, file, combined);
   const written = combined.status === 'proven' && conflicts.length === 0;
   return { findings: [...findings, ...conflicts], compared, remembered: { file, written } };

@@ -52,11 +52,11 @@ export async function readConsensusFromNodeGenesis(
 ): Promise<Consensus | undefined> {
   const file = restore?.genesis;
   if (file === undefined) return undefined;
-  return await verifyGenesisAndGetConsensus(await readGenesis(path(file), file), blocks);
+  return await readVerifiedConsensus(await readGenesis(path(file), file), blocks);
 }
 
 /** Returns the consensus of a genesis. Rejects with `OtherGenesis` if block 0, the first of `blocks`, does not match. */
-export async function verifyGenesisAndGetConsensus(
+export async function readVerifiedConsensus(
   { genesis, consensus }: Genesis,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus> {

@@ -16,10 +16,7 @@ import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** Expands folders, and groups split files. Names stay as given: local paths mean nothing to readers of the result. */
-export async function expandFoldersAndGroupSplitFiles(
-  ctx: BaseContext,
-  inputs: readonly string[],
-): Promise<readonly InputFile[]> {
+export async function resolveInputFiles(ctx: BaseContext, inputs: readonly string[]): Promise<readonly InputFile[]> {
   const names = (await Promise.all(inputs.map((name) => listFolderFilesOrPathItself(ctx, name)))).flat();
   const files = names.map((name) => ctx.resolvePath(name));
   const twice = names.find((_, at) => files.indexOf(files[at] ?? '') !== at);

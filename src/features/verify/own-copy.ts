@@ -2,7 +2,7 @@ import type { StatusView } from '../../core/members/api.ts';
 import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
-import { addFindingsAndRecomputeStatus, type VerifyReport } from '../../vault/verify/verify.ts';
+import { type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
 import type { MemberClient } from '../members/client/client.ts';
 import { type BaseContext, createVaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -35,7 +35,7 @@ export async function verifyOwnCopy(
   });
   return {
     ...result,
-    report: addFindingsAndRecomputeStatus(result.report, findMissingDeliveries(behind, result.report)),
+    report: withVaultFindings(result.report, findMissingDeliveries(behind, result.report)),
   };
 }
 

@@ -4,12 +4,7 @@ import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manif
 import { verifyVaultUsingCheckpoints } from '../../vault/verify/checkpoint.ts';
 import { verifySetContents } from '../../vault/verify/deep.ts';
 import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
-import {
-  addFindingsAndRecomputeStatus,
-  type VerifyOptions,
-  type VerifyReport,
-  verifyVault,
-} from '../../vault/verify/verify.ts';
+import { type VerifyOptions, type VerifyReport, verifyVault, withVaultFindings } from '../../vault/verify/verify.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import type { Recorded } from '../shared/evidence.ts';
@@ -19,8 +14,8 @@ import { openCheckpointsIfOwnVault } from './checkpoints.ts';
 import {
   type ComparisonRequest,
   type ComparisonSummary,
-  compareWithBaselinesAndSaveState,
   readSavedStateAndOtherCopies,
+  verifyAgainstBaselines,
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
 import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
@@ -98,9 +93,9 @@ async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Prom
   const checkpoints = canCheckpoint ? await openCheckpointsIfOwnVault(ctx, vault, { resume }) : undefined;
   const verified = await (checkpoints ? verifyVaultUsingCheckpoints(options, checkpoints) : verifyVault(options));
   reportDamagedFiles(vault, verified);
-  const { findings, ...summary } = await compareWithBaselinesAndSaveState(ctx, baselines, verified);
+  const { findings, ...summary } = await verifyAgainstBaselines(ctx, baselines, verified);
   const secondVault = await verifySecondVault(ctx, options);
-  const report = addFindingsAndRecomputeStatus(verified, [
+  const report = withVaultFindings(verified, [
     ...findings,
     ...(secondVault?.findings ?? []),
     ...(await listNetworkUpgradesSinceNewestSets(ctx, vault, verified.heads)),

@@ -2,11 +2,11 @@ import type { RuleChoice } from '../../protocols/ethereum/blocks/hash-rules.ts';
 import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
 import { assertNoDamagedFileIsSplitPart } from '../../protocols/ethereum/files/split-files.ts';
 import {
-  type ChainStatus,
   findHistoryProblems,
   getChainStatus,
   type HistoryExpectation,
   type HistoryProblem,
+  type HistoryVerdict,
   resolveLastBlockHash,
   sortByFirstBlock,
 } from '../../protocols/ethereum/history.ts';
@@ -21,9 +21,9 @@ import type { BaseContext } from '../shared/context.ts';
 import { type BlockTotals, sumBlockTotals } from './block-totals.ts';
 import { type Genesis, readGenesis } from './genesis.ts';
 import {
-  expandFoldersAndGroupSplitFiles,
   listChecksumProblems,
   readBlocksOfNamedFile,
+  resolveInputFiles,
   separateChecksumLists,
 } from './input-files.ts';
 import { type TrackFiles, verifyFilesInThreads } from './threads.ts';
@@ -41,13 +41,13 @@ export interface ChainFilesRequest {
 
 /** The result for one exported file. `problems` also has gaps between files and mismatches with checksum lists. */
 export interface VerifiedChainFile extends Omit<ChainFileReport, 'last'> {
-  readonly status: ChainStatus;
+  readonly status: HistoryVerdict;
   readonly last: { readonly number: number; readonly hash: string } | undefined;
 }
 
 export interface ChainFilesResult {
   /** `unknown`: the last hash is ambiguous, or a file cannot be decompressed. */
-  readonly status: ChainStatus;
+  readonly status: HistoryVerdict;
   /** In the order of their blocks. */
   readonly files: readonly VerifiedChainFile[];
   readonly totals: BlockTotals;
@@ -63,7 +63,7 @@ export interface ChainFilesResult {
 /** Verifies files that an Ethereum client has exported, as one history. Needs no vault and no network. */
 export async function verifyChainFiles(ctx: BaseContext, request: ChainFilesRequest): Promise<ChainFilesResult> {
   const { expected = {}, rule = 'auto' } = request;
-  const { files, lists } = await separateChecksumLists(await expandFoldersAndGroupSplitFiles(ctx, request.files));
+  const { files, lists } = await separateChecksumLists(await resolveInputFiles(ctx, request.files));
   const genesis =
     request.genesis === undefined ? undefined : await readGenesis(ctx.resolvePath(request.genesis), request.genesis);
   const task = { rule, hash: lists.length > 0, ...(genesis && { consensus: genesis.consensus }) };

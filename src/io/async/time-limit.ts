@@ -43,3 +43,22 @@ export async function waitAtMost<T, Fallback = undefined>(
     clearTimeout(timer);
   }
 }
+
+export type Pause = (seconds: number, signal: AbortSignal) => Promise<void>;
+
+/** Resolves to true when `event` has settled, or to false after `seconds` or when `signal` aborts. Never rejects. */
+export async function settlesWithin(
+  seconds: number,
+  event: Promise<unknown>,
+  pause: Pause,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const timer = new AbortController();
+  const elapsed = pause(seconds, signal === undefined ? timer.signal : AbortSignal.any([signal, timer.signal]));
+  const hasSettled = await Promise.race([
+    Promise.allSettled([event]).then(() => true),
+    Promise.allSettled([elapsed]).then(() => false),
+  ]);
+  timer.abort();
+  return hasSettled;
+}

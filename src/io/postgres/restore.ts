@@ -86,7 +86,7 @@ export async function restoreOpenedDump(
   const { archive } = dump;
   const { jobLimit = pLimit(1), as: finalName = database, retry } = options;
   const connection = { ...parseConnection(source), database };
-  const { facts, owner, tablespace } = await queryServerFactsOwnerAndTablespace(connection, options);
+  const { facts, owner, tablespace } = await inspectRestoreTarget(connection, options);
   const role = facts.superuser || owner === facts.user ? undefined : owner;
   let progress: LoadProgress = { bytes: 0, indexes: 0, allIndexes: 0, unindexedBytes: 0 };
   const onProgress = (change: Partial<LoadProgress>) => {
@@ -179,7 +179,7 @@ function buildSessionSetupSql(entries: readonly TocEntry[], jobs: number): strin
     END $$`;
 }
 
-async function queryServerFactsOwnerAndTablespace(connection: Connection, options: ToolOptions) {
+async function inspectRestoreTarget(connection: Connection, options: ToolOptions) {
   const session = await openSession(connection, options);
   try {
     const facts = await queryServerFacts(session);

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { withLargeWrites } from '../process/large-pipe.ts';
 import {
-  type Command,
   INHERITED_FILE,
   type LargeOutputProgram,
   type Program,
+  type ProgramCommand,
   type ProgramEnd,
   startProgram,
   startProgramWithLargeOutput,
@@ -48,14 +48,14 @@ export const startToolWithLargeOutput = (
   options: ToolOptions,
 ): Promise<LargeOutputProgram> => {
   // A `via` command is the user's own, and is run as it is.
-  const start = (command: Command) =>
+  const start = (command: ProgramCommand) =>
     startProgramWithLargeOutput(
       connection.via.length > 0 ? command : { ...command, argv: withLargeWrites(command.argv) },
     );
   return startConnectedTool(start, tool, connection, args, options);
 };
 
-type Starter<P> = (command: Command) => P | Promise<P>;
+type Starter<P> = (command: ProgramCommand) => P | Promise<P>;
 
 async function startConnectedTool<P extends Pick<Program, 'stdin'>>(
   start: Starter<P>,

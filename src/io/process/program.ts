@@ -30,7 +30,7 @@ export interface LargeOutputProgram extends Omit<Program, 'stdout'> {
 }
 
 /** A command line, and the environment and file that the program inherits. */
-export interface Command {
+export interface ProgramCommand {
   readonly argv: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   /** A file descriptor that the program can open as `INHERITED_FILE`. */
@@ -42,7 +42,7 @@ export interface Command {
 
 export const INHERITED_FILE = '/dev/fd/3';
 
-export function startProgram(command: Command): Program {
+export function startProgram(command: ProgramCommand): Program {
   const child = spawnChild(command, 'pipe');
   const { stdin, stdout } = child;
   if (stdin === null || stdout === null) throw new TypeError('a child without the pipes that were asked for');
@@ -60,7 +60,7 @@ export interface RunOptions {
 
 /** Runs a program to its end, and collects its output. Rejects only with the reason of `signal`, not for a status. */
 export async function runProgram(
-  command: Command,
+  command: ProgramCommand,
   { input, signal, timeoutSeconds = 600 }: RunOptions = {},
 ): Promise<ProgramEnd & { readonly stdout: Buffer }> {
   signal?.throwIfAborted();
@@ -79,7 +79,7 @@ export async function runProgram(
   return { ...end, stdout: Buffer.concat(chunks) };
 }
 
-export async function startProgramWithLargeOutput(command: Command): Promise<LargeOutputProgram> {
+export async function startProgramWithLargeOutput(command: ProgramCommand): Promise<LargeOutputProgram> {
   const pipe = await openBufferedNamedPipe();
   try {
     const child = spawnChild(command, pipe.writeEnd);
@@ -99,7 +99,7 @@ export async function startProgramWithLargeOutput(command: Command): Promise<Lar
 }
 
 /** The child has its own process group, so that the children of a wrapper can be stopped too. */
-function spawnChild({ argv, environment, file, cwd, owner }: Command, stdout: 'pipe' | number): ChildProcess {
+function spawnChild({ argv, environment, file, cwd, owner }: ProgramCommand, stdout: 'pipe' | number): ChildProcess {
   const stdio = ['pipe', stdout, 'pipe', ...(file === undefined ? [] : [file])] satisfies StdioOptions;
   return spawnDetached(argv, { ...owner, cwd, env: environment, stdio });
 }

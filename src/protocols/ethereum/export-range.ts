@@ -1,7 +1,7 @@
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { HashRule } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
-import { createBlockVerifier, type Findings, type OnHeader } from './blocks/verify-blocks.ts';
+import { type BlockFindings, createBlockVerifier, type OnHeader } from './blocks/verify-blocks.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
 import { feedVerifierAndCountBytes } from './verify-file.ts';
@@ -88,7 +88,7 @@ export function verifyBlockStream(
 
 /** Checks the range as a whole, and throws the first problem. */
 export function requireFindingsMatchExpectedRange(
-  { problems, first, last, transactions, rules }: Findings,
+  { problems, first, last, transactions, rules }: BlockFindings,
   { start, end, parentHash, endHash }: ExpectedRange,
   blockBytes: number,
 ): VerifiedRange {

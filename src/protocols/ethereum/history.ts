@@ -95,12 +95,12 @@ function findUncertainHeadProblems({ file, last }: ChainFileReport): HistoryProb
   return [toHistoryProblem(file, new HashRuleUnclear(describeUncertainHash(last.number)))];
 }
 
-export type ChainStatus = 'proven' | 'violated' | 'unknown';
+export type HistoryVerdict = 'proven' | 'violated' | 'unknown';
 
 /** Errors that mean the result could not be determined, not that the data is invalid. */
 const UNKNOWN: ReadonlySet<string> = new Set(['HashRuleUnclear', 'ValidatorsUnknown', 'WindowTooLarge']);
 
-export function getChainStatus(problems: readonly ChainProblem[]): ChainStatus {
+export function getChainStatus(problems: readonly ChainProblem[]): HistoryVerdict {
   if (problems.some(({ error }) => !UNKNOWN.has(error))) return 'violated';
   return problems.length > 0 ? 'unknown' : 'proven';
 }

@@ -6,7 +6,7 @@ import type { SealSpan } from './seals/spans.ts';
  */
 export interface ChainFileReport {
   readonly file: string;
-  readonly compression: Compression;
+  readonly compression: ChainFileCompression;
   /** Size of the blocks, decompressed. */
   readonly bytes: number;
   readonly blocks: number;
@@ -30,7 +30,7 @@ export interface ChainFileReport {
 }
 
 /** A file's compression. A tar entry that is not compressed itself reports the archive's compression. */
-export type Compression = 'none' | 'gzip' | 'zstd' | 'bzip2';
+export type ChainFileCompression = 'none' | 'gzip' | 'zstd' | 'bzip2';
 
 export interface FirstBlock {
   readonly number: number;

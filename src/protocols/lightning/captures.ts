@@ -12,7 +12,7 @@ import type { LightningNode } from './schema.ts';
 import { deriveNodeId, deriveNodeIdReadingFromSecret, detectSecretFormat, SECRET_CONTENT } from './secret.ts';
 
 /** The response of `getinfo`. */
-export const Info = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
+export const NodeInfo = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
 
 export const listLightningComponents = (node: LightningNode): readonly Fetched[] => [
   createLightningFetchedComponent(node, 'hsm-secret', 'reads hsm_secret', verifyAndCaptureHsmSecret),
@@ -44,7 +44,7 @@ function createLightningFetchedComponent(
 async function verifyAndCaptureHsmSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'hsm_secret');
-  const { id, version } = await rpc('getinfo', {}, Info);
+  const { id, version } = await rpc('getinfo', {}, NodeInfo);
   const bytes = await readFile(path).catch((error: unknown) => {
     throw new HsmSecretUnusable(path, getFileErrorCodeOrFallback(error));
   });
@@ -79,7 +79,7 @@ const StaticBackup = z.object({ scb: z.array(z.unknown()) });
 async function captureEmergencyRecoverFile(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'emergency.recover');
-  const { version } = await rpc('getinfo', {}, Info);
+  const { version } = await rpc('getinfo', {}, NodeInfo);
   const { bytes, channels } = await rpc('getemergencyrecoverdata', {}, Recovery).then(
     ({ filedata, backed_up_channel_ids: ids }) => ({ bytes: Buffer.from(filedata, 'hex'), channels: ids?.length }),
     // Core Lightning before 24.11 has no such method, so read the file instead.

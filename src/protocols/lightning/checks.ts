@@ -5,7 +5,7 @@ import type { CheckFinding } from '../../core/checks/results.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
 import type { NodeCheck } from '../ledger.ts';
-import { Info } from './captures.ts';
+import { NodeInfo } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { createLightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
@@ -16,7 +16,7 @@ export const secretCheck: NodeCheck<LightningNode> = {
   id: 'lightning-secret',
   title: 'hsm_secret',
   run: async ({ name, folder }, { signal }) => {
-    const { id } = await createLightningRpc({ folder }, signal)('getinfo', {}, Info);
+    const { id } = await createLightningRpc({ folder }, signal)('getinfo', {}, NodeInfo);
     const path = join(folder, 'hsm_secret');
     const bytes = await readFile(path).catch((error: unknown) => {
       throw new HsmSecretUnusable(path, getFileErrorCodeOrFallback(error));

@@ -31,7 +31,7 @@ export async function captureKeys(
   const startedAt = toInstant(ports.now());
   const rpc = await createWalletRpc(node, ports);
   const document = await withUnlockedWallet(node, rpc, ports, () => fetchKeysDocument(node, rpc, copiedAddresses));
-  const network = await fetchPeerCountAndSharedKeyNotes(node, rpc, document, ports);
+  const network = await fetchPeerNotes(node, rpc, document, ports);
   const bytes = Buffer.from(JSON.stringify(document));
   try {
     const artifact = await ports.store(bytes, { name: '.json', content: KEYS_CONTENT });
@@ -108,7 +108,7 @@ function buildReceiptNotes(document: KeysDocument): Record<string, string> {
   };
 }
 
-async function fetchPeerCountAndSharedKeyNotes(
+async function fetchPeerNotes(
   node: KeysNode,
   rpc: WalletRpc,
   { keys }: KeysDocument,

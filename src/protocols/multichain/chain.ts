@@ -17,7 +17,7 @@ export async function checkBlockOnActiveChain(
 }
 
 /** How a node's chain compares with another's. `level`: it has the other node's newest block, and maybe later ones. */
-export interface Comparison {
+export interface HeightComparison {
   readonly state: 'level' | 'behind' | 'forked';
   readonly height: number;
   readonly otherHeight: number;
@@ -44,10 +44,10 @@ export async function compareChainsWaitingForCatchUp(
   node: WalletRpc,
   other: WalletRpc,
   signal: AbortSignal,
-): Promise<Comparison> {
+): Promise<HeightComparison> {
   // Fix the target height first, so that the node can reach it even while the chain grows.
   const { height: target } = await readTip(other);
-  const compareChainsOnce = async (): Promise<Comparison> => {
+  const compareChainsOnce = async (): Promise<HeightComparison> => {
     const { height: otherHeight } = await readTip(other);
     const { height } = await readTip(node);
     const common = Math.min(target, otherHeight, height);
@@ -63,7 +63,7 @@ export async function compareChainsWaitingForCatchUp(
 export function describeChainComparison(
   node: string,
   other: string,
-  { state, height, otherHeight }: Comparison,
+  { state, height, otherHeight }: HeightComparison,
 ): string {
   const how = { level: 'is', behind: 'is behind,', forked: 'is on another branch,' }[state];
   return `${node} ${how} at block ${height}, and ${other} at ${otherHeight}`;

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import type { StoppableService } from '../fetched.ts';
 
-export const Command = z.string().min(1);
+export const GateCommand = z.string().min(1);
 
 export const Gate = z.strictObject({
-  close: Command.describe('Command that blocks users before the node is stopped, or before a restore imports keys'),
-  open: Command.describe('Command that lets users in again once the node responds'),
+  close: GateCommand.describe('Command that blocks users before the node is stopped, or before a restore imports keys'),
+  open: GateCommand.describe('Command that lets users in again once the node responds'),
 });
 type Gate = z.infer<typeof Gate>;
 

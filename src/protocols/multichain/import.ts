@@ -30,7 +30,7 @@ export async function importMissingEntriesAndRescan(name: string, rpc: WalletRpc
   const before = await listOwnedAndWatchedAddresses(rpc);
   const others = await importMissingWatchOnlyAndMultisig(rpc, wallet, before);
   const keys = await importMissingKeysWithRescan(rpc, wallet, before);
-  const after = await rescanIfNeededAndListAddresses(name, rpc);
+  const after = await listRescannedAddresses(name, rpc);
   assertImportComplete(name, wallet, after);
   return { keys, others, size: after.size };
 }
@@ -93,10 +93,7 @@ const splitIntoBatchesByLabel = <T extends { readonly label?: string | undefined
  * Rescans the chain if any address still needs it, and returns the wallet's addresses. Re-importing known keys, as
  * after an interruption, does not trigger a rescan, but re-importing a known address does.
  */
-async function rescanIfNeededAndListAddresses(
-  name: string,
-  rpc: WalletRpc,
-): Promise<ReadonlyMap<string, ListedAddress>> {
+async function listRescannedAddresses(name: string, rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
   const [first] = listAddressesNeedingRescan(await listOwnedAndWatchedAddresses(rpc));
   if (first !== undefined) await rpc.callOnce('importaddress', [[first.address], first.account ?? '', true]);
   const listed = await listOwnedAndWatchedAddresses(rpc);

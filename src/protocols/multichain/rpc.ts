@@ -49,7 +49,7 @@ export async function isNodeReachable(rpc: WalletRpc): Promise<boolean> {
 }
 
 /** The part of a node's config that RPC calls need. */
-export type RpcNode = Pick<MultiChainNode, 'blockchain' | 'rpc' | 'auth'> & { readonly name: string };
+export type MultiChainRpcNode = Pick<MultiChainNode, 'blockchain' | 'rpc' | 'auth'> & { readonly name: string };
 
 /** A node has four RPC threads and a queue of 16, which it shares with other clients. */
 const RPC_CONCURRENCY = 3;
@@ -60,7 +60,7 @@ const RPC_TIMEOUT_MS = 5 * 60_000;
 
 /** `totalMs` is the timeout of each call. */
 export async function createWalletRpc(
-  { name, blockchain, rpc, auth }: RpcNode,
+  { name, blockchain, rpc, auth }: MultiChainRpcNode,
   { http, secret, signal }: Pick<NodePorts, 'http' | 'secret' | 'signal'>,
   totalMs = RPC_TIMEOUT_MS,
 ): Promise<WalletRpc> {

@@ -31,12 +31,12 @@ export const readWalletInfoUnlessDamaged = (rpc: WalletRpc): Promise<WalletInfo 
 export const isEncrypted = (info: WalletInfo | undefined): boolean => info?.unlocked_until !== undefined;
 
 /** Does not compare with the local clock: the node locks an expired wallet itself before it responds. */
-export const isLocked = (info: WalletInfo | undefined): boolean => info?.unlocked_until === 0;
+export const isWalletLocked = (info: WalletInfo | undefined): boolean => info?.unlocked_until === 0;
 
 /** A damaged wallet returns no info, so it is probed with `dumpprivkey`, which checks the lock before the address. */
 async function needsUnlock(rpc: WalletRpc): Promise<boolean> {
   const info = await readWalletInfoUnlessDamaged(rpc);
-  if (info !== undefined) return isLocked(info);
+  if (info !== undefined) return isWalletLocked(info);
   try {
     await rpc.call('dumpprivkey', ['no-address'], z.string());
   } catch (error) {

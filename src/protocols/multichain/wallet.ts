@@ -99,7 +99,7 @@ export async function exportKeysAndAddresses(
         node,
         rpc,
         addressFormat,
-        sortIntoKeysWatchOnlyAndScripts(node, listed, keys, addressFormat),
+        classifyAddresses(node, listed, keys, addressFormat),
         copiedAddresses,
       );
   }
@@ -156,7 +156,7 @@ export async function readUnlistedKeys(
 
 const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !isscript;
 
-function sortIntoKeysWatchOnlyAndScripts(
+function classifyAddresses(
   node: string,
   listed: readonly ListedAddress[],
   privateKeysByAddress: ReadonlyMap<string, string>,

@@ -8,7 +8,7 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
 import { createTokenProvider } from '../../io/oauth.ts';
 import type { FetchPorts } from '../fetched.ts';
-import { type IdentitiesSource, isJsonObject } from '../splice/identities.ts';
+import { type IdentitiesApi, isJsonObject } from '../splice/identities.ts';
 import { ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
 import { fetchScanFacts } from '../splice/scan.ts';
@@ -68,7 +68,7 @@ function parseJsonOrFail(body: Uint8Array, fail: (why: string) => never): unknow
 
 /** Fetches and validates the identities. The caller must overwrite `body` after use. */
 export async function fetchSvIdentities(
-  source: IdentitiesSource,
+  source: IdentitiesApi,
   { http: httpTo, now, signal }: Pick<FetchPorts, 'http' | 'now' | 'signal'>,
 ): Promise<SvFacts & { readonly body: Buffer }> {
   const endpoint = getSvIdentitiesEndpoint(source);
@@ -94,7 +94,7 @@ export async function fetchSvIdentities(
 
 /** Captures the identities. If they are not available, the set says why, and the databases are still backed up. */
 export async function captureSvIdentities(
-  source: IdentitiesSource & { readonly scan?: string | undefined },
+  source: IdentitiesApi & { readonly scan?: string | undefined },
   ports: FetchPorts,
 ): Promise<Captured> {
   const startedAt = toInstant(ports.now());

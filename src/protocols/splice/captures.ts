@@ -2,7 +2,7 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts } from '../fetched.ts';
 import { type Login, toAuthWithLazySecret } from '../login.ts';
-import { captureIdentities, getIdentitiesEndpoint, type IdentitiesSource } from './identities.ts';
+import { captureIdentities, getIdentitiesEndpoint, type IdentitiesApi } from './identities.ts';
 import { fetchScanFacts } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
 
@@ -52,7 +52,7 @@ async function fetchAndAddScanNotes(
 export function getIdentitiesApiUnlessKeptElsewhere(
   { identities, participant }: SpliceNode,
   { secret }: Pick<NodePorts, 'secret'>,
-): IdentitiesSource | undefined {
+): IdentitiesApi | undefined {
   if (identities.keptElsewhere !== undefined) return undefined;
   const { url, auth } = identities;
   return { url, auth: toAuthWithLazySecret(auth, secret), registered: participant };

@@ -18,7 +18,7 @@ import {
 import { type IdentitiesFacts, parseIdentitiesFacts } from './identities-schema.ts';
 
 /** Address of a validator's identities, and their expected owner. */
-export interface IdentitiesSource {
+export interface IdentitiesApi {
   /** Base of the validator's API, such as `https://wallet.validator.example.com/api/validator`. */
   readonly url: string;
   readonly auth: Auth;
@@ -26,7 +26,7 @@ export interface IdentitiesSource {
   readonly registered?: string | undefined;
 }
 
-export interface Calls {
+export interface IdentitiesPorts {
   /** HTTP client that is restricted to the validator's API and its token server. */
   readonly http: Http;
   readonly now: () => Date;
@@ -51,7 +51,10 @@ export function getIdentitiesEndpoint({ url }: { readonly url: string }): string
 /**
  * Fetches and validates the identities. `spec/ledgers/splice.md` lists all errors with their exit codes.
  */
-export async function fetchIdentities(source: IdentitiesSource, { http, now, signal }: Calls): Promise<Identities> {
+export async function fetchIdentities(
+  source: IdentitiesApi,
+  { http, now, signal }: IdentitiesPorts,
+): Promise<Identities> {
   const endpoint = getIdentitiesEndpoint(source);
   const aborting = signal === undefined ? {} : { signal };
   const token = await createTokenProvider(source.auth, endpoint, http, now)(signal);
@@ -98,8 +101,8 @@ function validateIdentitiesResponse(
  * error into a capture that records their absence (default: rejects with the error).
  */
 export async function captureIdentities(
-  source: IdentitiesSource,
-  calls: Calls,
+  source: IdentitiesApi,
+  calls: IdentitiesPorts,
   store: StoreSecret,
   captureAbsence: (why: LedgerholdError) => Promise<Captured> = (why) => Promise.reject(why),
 ): Promise<Captured> {

@@ -11,7 +11,7 @@ type IdentitiesConfig =
 const whenObject = {
   when: ({ value }: { readonly value: unknown }) => typeof value === 'object' && value !== null,
 };
-const createRequiredUnlessKeptElsewhereCheck =
+const requiredUnlessKeptElsewhere =
   (name: 'url' | 'auth') => (identitiesConfig: { readonly keptElsewhere?: unknown }) =>
     identitiesConfig.keptElsewhere !== undefined || name in identitiesConfig;
 
@@ -28,8 +28,8 @@ const Identities = z
       .optional()
       .describe('Where you keep them, such as the ids of their keys in KMS. Then they are not backed up'),
   })
-  .refine(createRequiredUnlessKeptElsewhereCheck('url'), { error: 'is missing', path: ['url'], ...whenObject })
-  .refine(createRequiredUnlessKeptElsewhereCheck('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
+  .refine(requiredUnlessKeptElsewhere('url'), { error: 'is missing', path: ['url'], ...whenObject })
+  .refine(requiredUnlessKeptElsewhere('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
   .meta({
     anyOf: [{ required: ['url', 'auth'] }, { required: ['keptElsewhere'] }],
   }) as unknown as z.ZodType<IdentitiesConfig>;

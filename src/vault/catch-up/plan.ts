@@ -23,7 +23,7 @@ import {
 } from './branches.ts';
 import { planRecordChanges } from './records.ts';
 
-export interface CatchUpRequest {
+export interface CatchUpInput {
   readonly vault: Vault;
   readonly copy: Copy;
   readonly network: string;
@@ -54,7 +54,7 @@ export interface CatchUpPlan {
  * Finds what only the copy has, and verifies it: signatures and links of the manifests, and every byte that they cite.
  * Undefined if the vault is not behind. Rejects with `CatchUpRefused` or `CopyOnOldBranch`.
  */
-export async function planCatchUp(request: CatchUpRequest): Promise<CatchUpPlan | undefined> {
+export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | undefined> {
   const { vault, copy, network, publicKeys } = request;
   const format = await readVaultFormat(copy.vault);
   if (format === undefined) return undefined;
@@ -119,7 +119,7 @@ type ObjectState = 'present' | 'missing' | 'different' | 'damaged';
 
 /** `damaged` describes the copy's object; the other states describe the vault's. */
 async function checkObject(
-  { vault, copy, signal, onVerified }: CatchUpRequest,
+  { vault, copy, signal, onVerified }: CatchUpInput,
   { key, sha256 }: ObjectToTake,
   replaced: ReadonlySet<string>,
 ): Promise<ObjectState> {
@@ -133,7 +133,7 @@ async function checkObject(
 }
 
 /** Verifies the copy's other documents. A receipt that was copied before its manifest is no damage. */
-async function listViolationsOfCopy({ copy, lookupProtocol, signal }: CatchUpRequest, publicKeys: readonly string[]) {
+async function listViolationsOfCopy({ copy, lookupProtocol, signal }: CatchUpInput, publicKeys: readonly string[]) {
   const options = { vault: copy.vault, publicKeys, lookupProtocol, signal, newest: true };
   const { findings, members } = await verifyVault({ ...options, depth: 'structure', chainFiles: false });
   return [...findings, ...members.flatMap((each) => each.findings)]

@@ -1,7 +1,7 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { ForeignVault } from '../../core/deletion-gate.ts';
 import type { Finding } from '../../core/proof.ts';
-import type { ManifestLog, Seal } from '../../core/seen.ts';
+import type { Seal, SeenLog } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { createSeqRange } from '../concurrency.ts';
@@ -20,8 +20,8 @@ import { HISTORY } from './history.ts';
 export async function verifyChainManifestsOfOtherCopy(
   vault: Vault,
   { network, trust, signal }: { network: string | undefined; trust: Trust; signal: AbortSignal },
-): Promise<{ trails: ManifestLog[]; findings: Finding[] }> {
-  const trails: ManifestLog[] = [];
+): Promise<{ trails: SeenLog[]; findings: Finding[] }> {
+  const trails: SeenLog[] = [];
   const findings: Finding[] = [];
   for (const node of await listVaultSubfolderNames(vault, 'chain')) {
     const context = { vault, node, network: undefined, trust, slots: new Map<string, number>() };

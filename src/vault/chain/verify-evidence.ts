@@ -3,7 +3,7 @@ import {
   ChainAgreement,
   type ChainManifest,
   type ChainRecord,
-  type Evidence,
+  type EndEvidence,
   hasBftBlocks,
 } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
@@ -58,11 +58,11 @@ export function verifyRecordEvidence(
   return errors.map((error) => createViolation('EVIDENCE_WRONG', key, `${key}: ${error}`));
 }
 
-const isSameEvidence = (a: Evidence, b: Evidence): boolean =>
+const isSameEvidence = (a: EndEvidence, b: EndEvidence): boolean =>
   Buffer.compare(toCanonicalBytes(a), toCanonicalBytes(b)) === 0;
 
 /** Checks that each validator answered once, and that enough answers name the agreed block. */
-function findEvidenceErrors({ end, answers, rule }: Evidence): string[] {
+function findEvidenceErrors({ end, answers, rule }: EndEvidence): string[] {
   const errors: string[] = [];
   const names = new Set<string>();
   for (const { validator } of answers) {

@@ -2,8 +2,8 @@ import type { StateConflict } from '../../core/restore/fit.ts';
 import {
   buildReaderSourceLinks,
   describeStateConflict,
-  type Link,
   type Part,
+  type ReaderLink,
   type State,
 } from '../../core/restore/fit.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
@@ -14,12 +14,12 @@ import { getReadingIfKnown } from '../../core/sets/positions.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
 import type { LivePosition, Rejection, VaultCheckPorts } from './ports.ts';
-import type { Candidate, Candidates } from './sets.ts';
+import type { Candidates, JudgedSet } from './sets.ts';
 
 /** The newest usable set of another node that the node reads from. */
 export interface SourceSet {
   readonly node: string;
-  readonly newest: Candidate;
+  readonly newest: JudgedSet;
   readonly sets: Candidates;
 }
 
@@ -44,7 +44,7 @@ export async function createSourceComparison(
   sources: readonly SourceSet[],
   invariants: readonly Invariant[],
   ports: VaultCheckPorts,
-): Promise<(candidate: Candidate) => Rejection | undefined> {
+): Promise<(candidate: JudgedSet) => Rejection | undefined> {
   const live = (await ports.readLivePositions?.()) ?? new Map<string, LivePosition>();
   const ownLog = await readRestoreLog(ports.vault, node);
   const sourceParts = await mapConcurrent(
@@ -63,7 +63,7 @@ export async function createSourceComparison(
     const links = buildReaderSourceLinks(parts, invariants).filter(
       ({ lower, upper }) => lower < own.length && upper >= own.length,
     );
-    const isLasting = ({ kind }: StateConflict, { lower, upper }: Link) => {
+    const isLasting = ({ kind }: StateConflict, { lower, upper }: ReaderLink) => {
       const readAt = live.get(parts[upper]?.id ?? '')?.at.getTime() ?? 0;
       const isReadLater = readAt >= (parts[lower]?.states[0]?.until ?? 0);
       return kind === 'pruned' || (isReadLater && LASTING_CONFLICTS.includes(kind));
@@ -81,11 +81,11 @@ export async function createSourceComparison(
 /** Describes a reader's conflict if it has one with each of its sources: one sequencer of several may lag. */
 export function describeConflictWithAllSources(
   parts: readonly Part[],
-  links: readonly Link[],
+  links: readonly ReaderLink[],
   sourceState: number,
-  counts: (conflict: StateConflict, link: Link) => boolean,
+  counts: (conflict: StateConflict, link: ReaderLink) => boolean,
 ): string | undefined {
-  const getScopes = ({ upper }: Link) =>
+  const getScopes = ({ upper }: ReaderLink) =>
     getReadingIfKnown(parts[upper]?.states[sourceState]?.reading)?.counters.map(({ scope }) => scope);
   for (const group of Map.groupBy(links, (link) => `${link.lower} ${String(getScopes(link))}`).values()) {
     const texts = group.map((link) => {
@@ -102,7 +102,7 @@ export function describeConflictWithAllSources(
 }
 
 /** One part for each component of the first set, with a state for each set. */
-function toParts(node: string, sets: readonly Candidate[], log: readonly RestoreEntry[]): Part[] {
+function toParts(node: string, sets: readonly JudgedSet[], log: readonly RestoreEntry[]): Part[] {
   return (sets[0]?.status.manifest?.components ?? []).map(({ component, role }) => ({
     id: `${node}/${component}`,
     node,

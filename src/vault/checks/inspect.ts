@@ -30,7 +30,7 @@ import type {
   VaultCheckPorts,
 } from './ports.ts';
 import { readNextRun } from './schedule.ts';
-import type { Candidate, Candidates } from './sets.ts';
+import type { Candidates, JudgedSet } from './sets.ts';
 import { getOldestTime, openCandidates, toUsableBackup } from './sets.ts';
 
 /** The schedule in force. */
@@ -162,7 +162,7 @@ async function chooseSets(
   const rejections: Rejection[] = [];
   let found: Omit<NodeBackups, 'rejections'> = {};
   let sources: SourceSet[] | undefined;
-  let compare: ((candidate: Candidate) => Rejection | undefined) | undefined;
+  let compare: ((candidate: JudgedSet) => Rejection | undefined) | undefined;
   for await (const candidate of sets) {
     const { id, status, doubt } = candidate;
     found = { newest: { id, sealedAt: status.sealedAt, findings: status.findings, set: status }, ...found };

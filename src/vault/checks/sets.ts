@@ -24,7 +24,7 @@ import type { CheckedNode, InspectorPorts, Rejection, UsableBackup } from './por
 const MAX_SETS_SEARCHED = 25;
 
 /** A kept set, checked without regard to other nodes. */
-export interface Candidate {
+export interface JudgedSet {
   readonly id: string;
   readonly status: SetStatus;
   readonly rejection: Rejection | undefined;
@@ -33,8 +33,8 @@ export interface Candidate {
 }
 
 /** A node's kept sets, newest first. Each is checked when it is first asked for, and only once. */
-export interface Candidates extends AsyncIterable<Candidate> {
-  read(seq: number): Promise<Candidate>;
+export interface Candidates extends AsyncIterable<JudgedSet> {
+  read(seq: number): Promise<JudgedSet>;
   readRestoreLog(): Promise<RestoreEntry[]>;
 }
 
@@ -63,7 +63,7 @@ export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candid
   };
 }
 
-async function checkSet(node: CheckedNode, seq: number, ports: InspectorPorts): Promise<Candidate> {
+async function checkSet(node: CheckedNode, seq: number, ports: InspectorPorts): Promise<JudgedSet> {
   const { vault, network, lookupProtocol } = ports;
   const id = formatSetId(node.name, seq);
   const options = { network, lookupProtocol, trust: await ports.readTrust() };
@@ -152,7 +152,7 @@ export const getOldestTime = (times: ReadonlyMap<string, Date>): Date | undefine
   [...times.values()].sort((a, b) => a.getTime() - b.getTime())[0];
 
 /** A set that is dated in the future is at least as new as the last one before it with a credible date. */
-export async function toUsableBackup({ id, status }: Candidate, sets: Candidates, now: Date): Promise<UsableBackup> {
+export async function toUsableBackup({ id, status }: JudgedSet, sets: Candidates, now: Date): Promise<UsableBackup> {
   for await (const { status: earlier } of sets) {
     const capturedAt = getCaptureTimes(earlier);
     const isCredible = capturedAt.size > 0 && ![...capturedAt.values()].some((at) => isInFuture(at, now));

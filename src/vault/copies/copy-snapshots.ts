@@ -19,7 +19,7 @@ import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type PendingCopy, readCopyOrderIfStillNeeded, writeSnapshotCopyRecord } from './pending-copy.ts';
-import { recordPercentAndGetStallSeconds } from './seen-progress.ts';
+import { trackStallSeconds } from './seen-progress.ts';
 
 export interface CopySnapshotsPorts {
   readonly vault: Vault;
@@ -64,9 +64,7 @@ export async function copySnapshots(
   const errors: SnapshotNotCopied[] = [];
   const statuses: CopyStatus[] = [];
   for (const missing of snapshots) {
-    const status = await runAndCollectSnapshotError(errors, missing, ports, () =>
-      pollCopyAndRecordIfComplete(missing, ports),
-    );
+    const status = await runAndCollectSnapshotError(errors, missing, ports, () => pollCopy(missing, ports));
     if (status !== undefined) statuses.push(status);
   }
   const begun = await startMissingCopiesWithinLimit(statuses, errors, ports);
@@ -105,7 +103,7 @@ async function runAndCollectSnapshotError<T>(
   }
 }
 
-async function pollCopyAndRecordIfComplete(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): Promise<CopyStatus> {
+async function pollCopy(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): Promise<CopyStatus> {
   const wanted = await readCopyOrderIfStillNeeded(missing, ports);
   if (wanted === undefined) return { is: 'copied' };
   const copy = await ports.copier.copy(wanted.order);
@@ -114,7 +112,7 @@ async function pollCopyAndRecordIfComplete(missing: UncopiedSnapshot, ports: Cop
   const isComplete = await withUnshareOnFailure(wanted.order, ports, async () =>
     isSnapshotCompleteOrThrow(`copy ${wanted.order.id}`, copy.status),
   );
-  if (!isComplete) return recordProgressAndAssertNotStuck(wanted, copy, ports);
+  if (!isComplete) return trackCopyProgress(wanted, copy, ports);
   // Unshare before writing the copy's document: once that exists, this snapshot is never polled again.
   if (!(await ports.copier.unshare(wanted.order))) return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
   await writeSnapshotCopyRecord(wanted, copy, ports.second);
@@ -135,7 +133,7 @@ async function withUnshareOnFailure<T>(
   }
 }
 
-async function recordProgressAndAssertNotStuck(
+async function trackCopyProgress(
   wanted: PendingCopy,
   copy: FoundSnapshot,
   { vault, clock, journal }: CopySnapshotsPorts,
@@ -147,7 +145,7 @@ async function recordProgressAndAssertNotStuck(
   assertCopyWithinTimeLimit(wanted.order.id, elapsed);
   const { slot, fence } = wanted.reference;
   const attempt = { node, slot, fence, component: `${component}.copy-${requested}` };
-  const stalledSeconds = await recordPercentAndGetStallSeconds(vault, attempt, copy.percent, now);
+  const stalledSeconds = await trackStallSeconds(vault, attempt, copy.percent, now);
   if (stalledSeconds >= STALL_WARNING_SECONDS) {
     const about = { node, seq, component, percent: copy.percent, minutes: Math.floor(stalledSeconds / 60) };
     journal.note('a copy makes no progress', about);

@@ -18,7 +18,7 @@ const getProgressPrefix = ({ node, slot, fence, component }: CaptureRef): string
   `${getLeasesPrefix(node, slot)}seen/${fence}-${component}/`;
 
 /** Records the percentage now. Resolves to the seconds since this percentage was first seen. */
-export async function recordPercentAndGetStallSeconds(
+export async function trackStallSeconds(
   vault: Vault,
   capture: CaptureRef,
   percent: number,

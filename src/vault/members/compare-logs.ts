@@ -14,7 +14,7 @@ import {
   getReadBacksPrefix,
   getSignatureKey,
 } from '../layout.ts';
-import { findNewestNumber } from '../numbered.ts';
+import { findNewestNumber, type NumberedKeys } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { readMemberVersions } from './members.ts';
 
@@ -25,13 +25,10 @@ export const VaultOutdated = defineError('VaultOutdated', 'violation', (copyUrl:
 ]);
 export type VaultOutdated = InstanceType<typeof VaultOutdated>;
 
-/** Objects that are numbered from 1 under one prefix. */
-export interface Log {
-  readonly prefix: string;
-  readonly keyOf: (n: number) => string;
-}
-
-export const toLog = (prefix: string): Log => ({ prefix, keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json` });
+export const toLog = (prefix: string): NumberedKeys => ({
+  prefix,
+  keyOf: (n) => `${prefix}${String(n).padStart(8, '0')}.json`,
+});
 
 /** The logs of a node in which each entry continues the one before, so that two branches must never be mixed. */
 export const getNodeLogs = (node: string) => ({
@@ -40,11 +37,11 @@ export const getNodeLogs = (node: string) => ({
   lightning: { prefix: getLightningPrefix(node), keyOf: (n: number) => getLightningKey(node, n) },
 });
 
-export const listMemberLogs = (member: string): Log[] =>
+export const listMemberLogs = (member: string): NumberedKeys[] =>
   [getMembersPrefix(member), getDeliveriesPrefix(member), getReadBacksPrefix(member)].map(toLog);
 
 export interface LogComparison {
-  readonly log: Log;
+  readonly log: NumberedKeys;
   /** The newest number in the vault, and in the copy; 0 if there is none. */
   readonly ours: number;
   readonly theirs: number;
@@ -59,7 +56,7 @@ export interface LogComparison {
 }
 
 /** Compares a log with its copy. Each entry cites the one before, so the last common one decides. */
-export async function compareLog(vault: Vault, copy: Vault, log: Log): Promise<LogComparison> {
+export async function compareLog(vault: Vault, copy: Vault, log: NumberedKeys): Promise<LogComparison> {
   // The copy first: while another process copies, it must not seem to be ahead.
   const theirs = await findNewestNumber(copy, log);
   const ours = await findNewestNumber(vault, log, theirs);

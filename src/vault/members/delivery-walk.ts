@@ -31,7 +31,7 @@ export interface DeliverBounds {
   readonly concurrency?: number;
 }
 
-interface DeliveryPorts {
+export interface DeliveryPorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -189,7 +189,7 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
     const first = inFlight.shift();
     // Continuing after a failure is safe: the session never uploads a manifest whose predecessor was not delivered.
     if (first !== undefined)
-      await awaitUnitThenQueueManifest(context, first.unit, first.sent).catch((error) => failures.push(error));
+      await queueManifestWhenSent(context, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
     const cursor = share.cursors[node];
@@ -215,7 +215,7 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
 }
 
 /** Waits until a unit's other objects are sent, then queues its manifest and signature. */
-async function awaitUnitThenQueueManifest(
+async function queueManifestWhenSent(
   { signal, share }: DeliveryContext,
   unit: DeliveryUnit,
   sent: Promise<boolean>,

@@ -9,18 +9,11 @@ import {
 import type { Member } from '../../core/members/members.ts';
 import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
 import { toInstant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readCurrentRegistrationReceipts } from './deliveries.ts';
+import type { DeliveryPorts } from './delivery-walk.ts';
 import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
 import type { NewestReadBacks, ReadBackResult } from './read-backs.ts';
-
-interface ReadDayPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
 
 export interface ReadBounds {
   /** Maximum bytes to read back in one run. The rest is read next time; an object larger than this is never read. */
@@ -55,7 +48,7 @@ export interface ReadBackDayOutcome {
 
 /** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `maxObjectBytes` bytes. */
 export async function readBackObjectsOfDay(
-  ports: ReadDayPorts,
+  ports: DeliveryPorts,
   job: ReadBackJob,
   remaining: ReadBounds,
   maxObjectBytes: number,
@@ -126,7 +119,7 @@ function takeLeadingObjectsWithinBudget(
 }
 
 /** Lists the member's objects that the read-back cycle assigns to this day, skipping those already read. */
-async function listDueObjects({ vault }: ReadDayPorts, { member, place, backs }: ReadBackJob) {
+async function listDueObjects({ vault }: DeliveryPorts, { member, place, backs }: ReadBackJob) {
   const byKey = new Map<string, DueObject>();
   const seen = backs.newest?.upTo[place.day % READ_BACK_DAYS] ?? 0;
   const receipts = place.receipts ?? (await findNewestDocumentSeq(vault, RECEIPTS, member.member));

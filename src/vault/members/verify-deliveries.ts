@@ -23,7 +23,7 @@ import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBack
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { hashDestinationUrl } from './deliveries.ts';
 import { findNewestDocumentSeq, PROOFS, RECEIPTS } from './documents.ts';
-import { type VerifyContext, verifyMemberDocuments } from './verify-documents.ts';
+import { type MemberVerifyContext, verifyMemberDocuments } from './verify-documents.ts';
 import {
   type VerifiedRegistry,
   verifyDestinationMatchesRegistration,
@@ -72,7 +72,7 @@ export async function listNewestReceiptAndReadBackSeqs(vault: Vault): Promise<Me
  * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports and the signers.
  */
 export async function verifyMemberDeliveries(
-  context: VerifyContext,
+  context: MemberVerifyContext,
   heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
 ): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
@@ -86,7 +86,7 @@ export async function verifyMemberDeliveries(
 
 /** Verifies the registry versions of members that have no deliveries yet. */
 export async function verifyRegistryOfUndeliveredMembers(
-  context: VerifyContext,
+  context: MemberVerifyContext,
   heads: readonly MemberHeads[],
 ): Promise<Finding[]> {
   const delivered = new Set(heads.map(({ member }) => member));
@@ -96,7 +96,7 @@ export async function verifyRegistryOfUndeliveredMembers(
   );
 }
 
-interface DeliveryContext extends VerifyContext {
+interface DeliveryContext extends MemberVerifyContext {
   readonly shared: DeliverableIndex;
   readonly signers: Set<string>;
 }

@@ -9,7 +9,7 @@ import type { DocumentKind, MemberDocument } from './documents.ts';
 /** A year has thousands of small documents. This hides the latency of a bucket, and needs little memory. */
 const READ_CONCURRENCY = 16;
 
-export interface VerifyContext {
+export interface MemberVerifyContext {
   readonly vault: Vault;
   readonly network: string | undefined;
   readonly trust: Trust;
@@ -25,7 +25,7 @@ interface VerifiedDocument<T> {
 
 /** A member's receipts or proofs, oldest first. Checks each one's signature, number and citation. */
 export async function* verifyMemberDocuments<T extends MemberDocument & { readonly network: string }>(
-  context: VerifyContext,
+  context: MemberVerifyContext,
   kind: DocumentKind<T>,
   member: string,
   lastSeq: number,
@@ -81,7 +81,7 @@ async function findNextExistingSeq<T extends MemberDocument>(
 }
 
 function checkMemberSeqAndNetwork<T extends MemberDocument & { readonly network: string }>(
-  { network }: VerifyContext,
+  { network }: MemberVerifyContext,
   member: string,
   seq: number,
   { key, value }: Document<T>,

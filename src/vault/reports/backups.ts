@@ -5,7 +5,7 @@ import type { Finding } from '../../core/proof.ts';
 import type { RecoveryPoint } from '../../core/report/loss.ts';
 import type { FormatTime, Period } from '../../core/report/period.ts';
 import type { Basis, Citation, ReportPolicy } from '../../core/report/report.ts';
-import type { ManifestLog } from '../../core/seen.ts';
+import type { SeenLog } from '../../core/seen.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
@@ -22,7 +22,7 @@ import type { SetReport, Status, VerifyReport } from '../verify/verify.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** One backup of a node or run of a chain, with the result of its verification. */
-export interface Backup extends RecoveryPoint, Citation {
+export interface ReportedBackup extends RecoveryPoint, Citation {
   readonly id: string;
   readonly seq: number;
   readonly status: Status;
@@ -33,13 +33,13 @@ export interface Backup extends RecoveryPoint, Citation {
   readonly set?: { readonly manifest: Manifest; readonly receipts: readonly EndReceipt[] };
 }
 
-export interface NodeBackups {
+export interface ReportedNode {
   readonly node: string;
   readonly isChain: boolean;
   /** The backups of the period, oldest first. */
-  readonly inPeriod: readonly Backup[];
+  readonly inPeriod: readonly ReportedBackup[];
   /** The last undamaged backup before the period. */
-  readonly before: Backup | undefined;
+  readonly before: ReportedBackup | undefined;
   /** Ids of the period's backups that are dated after one with a higher number: a clock was wrong. */
   readonly misdated: readonly string[];
   /** Every readable manifest, also outside the period. */
@@ -60,10 +60,10 @@ export interface ReportFacts {
   readonly now: number;
   readonly formatTime: FormatTime;
   readonly verified: VerifyReport;
-  readonly nodes: readonly NodeBackups[];
+  readonly nodes: readonly ReportedNode[];
 }
 
-export const getBasis = (backups: readonly Backup[]): Basis =>
+export const getBasis = (backups: readonly ReportedBackup[]): Basis =>
   backups.every(({ status }) => status === 'proven') ? 'verified' : 'unknown';
 
 /** The first and the last. Each manifest has the digest of the one before it, so the last one pins all. */
@@ -78,11 +78,11 @@ export async function readNodeBackups(
   verified: VerifyReport,
   policy: ReportPolicy | undefined,
   period: Period,
-): Promise<NodeBackups[]> {
+): Promise<ReportedNode[]> {
   const setsByNode = Map.groupBy(verified.sets, ({ set }) => set.split('/')[0] ?? '');
   const chains = new Map(verified.chains.map((chain) => [chain.node, chain]));
   const names = new Set([...setsByNode.keys(), ...chains.keys(), ...(policy?.nodes ?? []).map(({ node }) => node)]);
-  const nodes: NodeBackups[] = [];
+  const nodes: ReportedNode[] = [];
   for (const node of [...names].toSorted()) {
     const chain = chains.get(node);
     const sets = setsByNode.get(node) ?? [];
@@ -109,7 +109,7 @@ export async function readNodeBackups(
   return nodes;
 }
 
-function findMisdated(oldestFirst: readonly Pick<Backup, 'id' | 'sealedAt'>[]): Set<string> {
+function findMisdated(oldestFirst: readonly Pick<ReportedBackup, 'id' | 'sealedAt'>[]): Set<string> {
   const ids = new Set<string>();
   let earliest = Infinity;
   for (const { id, sealedAt } of oldestFirst.toReversed()) {
@@ -122,15 +122,15 @@ function findMisdated(oldestFirst: readonly Pick<Backup, 'id' | 'sealedAt'>[]): 
 async function readSets(
   vault: Vault,
   node: string,
-  seals: ManifestLog['seals'],
+  seals: SeenLog['seals'],
   reports: readonly SetReport[],
   { from, to }: Period,
-): Promise<Backup[]> {
+): Promise<ReportedBackup[]> {
   const getTime = ({ sealedAt = '' }: SetReport) => Date.parse(sealedAt);
   const before = reports.findLast((each) => getTime(each) < from && each.status !== 'violated');
   const wanted = reports.filter((each) => each === before || (getTime(each) >= from && getTime(each) < to));
   const byId = new Map(wanted.map((report) => [report.set, report]));
-  const read = await mapConcurrent(seals, async ({ seq, sha256 }): Promise<Backup[]> => {
+  const read = await mapConcurrent(seals, async ({ seq, sha256 }): Promise<ReportedBackup[]> => {
     const report = byId.get(formatSetId(node, seq));
     if (report === undefined) return [];
     const key = getManifestKey(node, seq);
@@ -160,11 +160,11 @@ async function readSets(
 async function readChainRuns(
   vault: Vault,
   node: string,
-  seals: ManifestLog['seals'],
+  seals: SeenLog['seals'],
   status: Status,
   { from }: Period,
-): Promise<Backup[]> {
-  const readRun = async ({ seq, sha256 }: ManifestLog['seals'][number]): Promise<Backup | undefined> => {
+): Promise<ReportedBackup[]> {
+  const readRun = async ({ seq, sha256 }: SeenLog['seals'][number]): Promise<ReportedBackup | undefined> => {
     const key = getChainManifestKey(node, seq);
     const manifest = await readCited(vault, { key, sha256 }, ChainManifest);
     if (manifest === undefined) return undefined;
@@ -182,7 +182,7 @@ async function readChainRuns(
       isScheduled: manifest.reason === 'schedule',
     };
   };
-  const runs: Backup[] = [];
+  const runs: ReportedBackup[] = [];
   for await (const run of mapLazilyInGrowingBatches(seals.toReversed(), readRun)) {
     if (run === undefined) continue;
     runs.push(run);

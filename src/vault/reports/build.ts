@@ -5,7 +5,7 @@ import { pickWorstResult, type Report, type ReportPolicy, truncateText } from '.
 import type { Vault } from '../../core/vault.ts';
 import { loadPinnedAndEndorsedKeys, toFingerprint } from '../trust.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
-import { type NodeBackups, type ReportFacts, readNodeBackups } from './backups.ts';
+import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';
 import { assessEncryption } from './encryption.ts';
 import { assessIntegrity } from './integrity.ts';
 import { assessMembers } from './members.ts';
@@ -73,7 +73,7 @@ function assertSameNetwork(vault: Vault, { network }: VerifyReport, policy: Repo
   throw new ForeignVault(`the vault ${vault.url} belongs to network ${network}, not ${policy.network}`, remedy);
 }
 
-function skipEmptyStart(period: Period, nodes: readonly NodeBackups[]): Period {
+function skipEmptyStart(period: Period, nodes: readonly ReportedNode[]): Period {
   const first = Math.min(...nodes.flatMap(({ before, inPeriod }) => (before ?? inPeriod[0])?.sealedAt ?? []));
   return first > period.from && first < period.to ? { ...period, from: first } : period;
 }

@@ -11,7 +11,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { ArtifactDamaged, readChunkList } from '../artifact.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
+import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 
 const HEADING = {
   id: 'encryption',
@@ -28,7 +28,7 @@ export async function assessEncryption({ vault, nodes }: ReportFacts): Promise<C
   return buildControl(HEADING, rows);
 }
 
-async function judgeEncryption(vault: Vault, { isChain, inPeriod, before }: NodeBackups): Promise<RowParts> {
+async function judgeEncryption(vault: Vault, { isChain, inPeriod, before }: ReportedNode): Promise<RowParts> {
   if (isChain) {
     const text = 'Ledgerhold does not encrypt chain files: members must be able to read them.';
     return { result: 'not-applicable', basis: 'recorded', text, evidence: [inPeriod.at(-1) ?? before] };
@@ -60,7 +60,7 @@ async function judgeEncryption(vault: Vault, { isChain, inPeriod, before }: Node
   };
 }
 
-async function readProtections(vault: Vault, { set, status, isExpired }: Backup): Promise<Protection[]> {
+async function readProtections(vault: Vault, { set, status, isExpired }: ReportedBackup): Promise<Protection[]> {
   if (set === undefined || status === 'violated') return ['unknown'];
   const protections: Protection[] = [];
   for (const { component, artifacts } of set.receipts) {

@@ -7,7 +7,7 @@ import { buildControl, buildRow, type Control, type Row, type RowParts } from '.
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../evidence.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
-import { citeEnds, listProblems, type NodeBackups, type ReportFacts } from './backups.ts';
+import { citeEnds, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 
 const HEADING = {
   id: 'integrity',
@@ -42,7 +42,7 @@ export async function assessIntegrity(facts: ReportFacts): Promise<Control> {
   ]);
 }
 
-async function buildNodeRow(facts: ReportFacts, backups: NodeBackups): Promise<Row> {
+async function buildNodeRow(facts: ReportFacts, backups: ReportedNode): Promise<Row> {
   const { node, isChain, inPeriod, manifests } = backups;
   const evidence = await readEvidenceWithKeys(facts.vault, facts.publicKeys, node, new Date(facts.now));
   const recorded = evidence.damage.filter(({ vault }) => vault === 'first').map(toDamageFinding);

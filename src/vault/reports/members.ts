@@ -9,7 +9,7 @@ import { listVaultSubfolderNames } from '../manifests.ts';
 import { readDeliveryReceiptsNewestFirst } from '../members/deliveries.ts';
 import { readMemberVersions } from '../members/members.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { type Backup, getBasis, listProblems, type ReportFacts } from './backups.ts';
+import { getBasis, listProblems, type ReportedBackup, type ReportFacts } from './backups.ts';
 
 const HEADING = {
   id: 'members',
@@ -34,7 +34,7 @@ type Receipt = Citation & Pick<DeliveryReceipt, 'cursors'> & { readonly at: numb
 
 /** What became of a run that a member wanted. `waited`: milliseconds that count against the deadline. */
 interface Delivery {
-  readonly run: Backup;
+  readonly run: ReportedBackup;
   readonly receipt: Receipt | undefined;
   readonly waited: number;
   /** Whether the member still wants it. */
@@ -71,7 +71,7 @@ const wantsChain = (version: Member, node: string): boolean =>
 /** Undefined if the member did not want the run at any time of the period. */
 function traceDelivery(
   node: string,
-  run: Backup,
+  run: ReportedBackup,
   versions: readonly Member[],
   receipts: readonly Receipt[],
   { period, now }: ReportFacts,

@@ -5,7 +5,7 @@ import type { ReportPolicy } from '../../core/report/report.ts';
 import { readDocument } from '../documents.ts';
 import { getSettingsPrefix, parseKeyNumber } from '../layout.ts';
 import { readScheduleRecords, toDatedSchedule } from '../schedules.ts';
-import type { Backup, NodeBackups, ReportFacts } from './backups.ts';
+import type { ReportedBackup, ReportedNode, ReportFacts } from './backups.ts';
 
 const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
   enabled ? getMaxLossSeconds(everySeconds) * 1000 : null;
@@ -16,7 +16,7 @@ const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, 
  * Today's config stands in only for the time before any of these. Undefined if no objective is known for the start of
  * the period, or the chain's settings are damaged.
  */
-export async function readObjectives(facts: ReportFacts, backups: NodeBackups): Promise<Objective[] | undefined> {
+export async function readObjectives(facts: ReportFacts, backups: ReportedNode): Promise<Objective[] | undefined> {
   const { vault, trust, policy, verified, period, now } = facts;
   const { node, before = [], inPeriod } = backups;
   const configured = policy?.nodes.find((each) => each.node === node);
@@ -52,7 +52,7 @@ const RECORD_DELAY_MS = 60_000;
 /** For backups that record no schedule. If it is off today, it was on at least until its last run. */
 function guessObjectives(
   configured: ReportPolicy['nodes'][number] | undefined,
-  backups: readonly Backup[],
+  backups: readonly ReportedBackup[],
   next: Objective | undefined,
 ): Objective[] {
   if (configured === undefined) return [];

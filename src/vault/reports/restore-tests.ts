@@ -8,7 +8,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getDrillsPrefix, parseKeyNumber } from '../layout.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
-import { listProblems, type NodeBackups, type ReportFacts } from './backups.ts';
+import { listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 
 export async function assessRestoreTests(facts: ReportFacts): Promise<Control> {
   const days = facts.policy?.restoreTestDays;
@@ -20,7 +20,7 @@ export async function assessRestoreTests(facts: ReportFacts): Promise<Control> {
 
 const getEnd = ({ value }: Document<DrillRecord>): number => Date.parse(value.endedAt);
 
-async function judgeTests(facts: ReportFacts, node: NodeBackups): Promise<RowParts> {
+async function judgeTests(facts: ReportFacts, node: ReportedNode): Promise<RowParts> {
   const { period, policy, verified, formatTime } = facts;
   const prefix = getDrillsPrefix(node.node);
   const problems = listProblems(verified.findings).filter(({ about }) => about.startsWith(prefix));

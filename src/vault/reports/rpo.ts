@@ -4,7 +4,7 @@ import { type LossGap, measureLoss, type Objective } from '../../core/report/los
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
+import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 import { readObjectives } from './objectives.ts';
 
 const HEADING = {
@@ -22,7 +22,7 @@ export async function assessRpo(facts: ReportFacts): Promise<Control> {
 
 const formatDuration = (milliseconds: number): string => formatSeconds(milliseconds / 1000);
 
-function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Objective[] | undefined): RowParts {
+function judgeRpo(facts: ReportFacts, node: ReportedNode, objectives: readonly Objective[] | undefined): RowParts {
   const { period, policy } = facts;
   const usable = [node.before ?? [], node.inPeriod].flat().filter(({ status }) => status !== 'violated');
   const { worst, gaps } = measureLoss(usable, objectives ?? [{ since: -Infinity, maxLoss: Infinity }], period);
@@ -33,7 +33,7 @@ function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Ob
     if (isRetired) return { result: 'not-applicable', basis: 'recorded', text: 'No longer in the config.', ...cited };
     return { result: 'unknown', text: `${measured} No config or intact setting gives its objective.`.trim(), ...cited };
   }
-  const sumGaps = (kind: LossGap<Backup>['kind']) =>
+  const sumGaps = (kind: LossGap<ReportedBackup>['kind']) =>
     gaps.reduce((sum, gap) => sum + (gap.kind === kind ? gap.to - gap.from : 0), 0);
   const exceeded = sumGaps('exceeded');
   const off = sumGaps('off');
@@ -78,7 +78,7 @@ function judgeRpo(facts: ReportFacts, node: NodeBackups, objectives: readonly Ob
   };
 }
 
-function describeGap({ from, to, kind, after }: LossGap<Backup>, { formatTime }: ReportFacts): string {
+function describeGap({ from, to, kind, after }: LossGap<ReportedBackup>, { formatTime }: ReportFacts): string {
   const what = {
     exceeded: `exceeded${after === undefined ? '' : `, after ${after.id}`}`,
     off: 'backups were off; not counted',

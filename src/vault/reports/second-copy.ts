@@ -9,7 +9,7 @@ import { verifyHistory } from '../chain/verify-history.ts';
 import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
 import { verifySets } from '../verify/verify.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { type Backup, citeEnds, getBasis, type NodeBackups, type ReportFacts } from './backups.ts';
+import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 
 /** Copies start every hour, and that of a snapshot takes a further run or two. */
 const COPY_HOURS = 3;
@@ -21,7 +21,7 @@ const HEADING = {
 } as const;
 
 export async function assessSecondCopy(facts: ReportFacts, second: Vault | undefined): Promise<Control> {
-  const judge = async (node: NodeBackups): Promise<RowParts> => {
+  const judge = async (node: ReportedNode): Promise<RowParts> => {
     const evidence = citeEnds(node.inPeriod);
     if (node.inPeriod.length === 0)
       return { result: 'not-applicable', basis: 'recorded', text: 'No backup in the period.', evidence: [node.before] };
@@ -41,7 +41,7 @@ export async function assessSecondCopy(facts: ReportFacts, second: Vault | undef
   );
 }
 
-async function judgeCopies(facts: ReportFacts, second: Vault, node: NodeBackups): Promise<RowParts> {
+async function judgeCopies(facts: ReportFacts, second: Vault, node: ReportedNode): Promise<RowParts> {
   const kept = node.inPeriod.filter(({ isExpired }) => !isExpired);
   const evidence = citeEnds(kept.length === 0 ? node.inPeriod : kept);
   if (kept.length === 0) return { result: 'unknown', text: 'All backups of the period have expired.', evidence };
@@ -76,7 +76,12 @@ async function judgeCopies(facts: ReportFacts, second: Vault, node: NodeBackups)
 /** What is wrong with a backup in the second vault, by its id. Null if nothing is; absent if it was not verified. */
 type Damage = ReadonlyMap<string, string | null>;
 
-async function verifySetCopies(facts: ReportFacts, vault: Vault, _: string, kept: readonly Backup[]): Promise<Damage> {
+async function verifySetCopies(
+  facts: ReportFacts,
+  vault: Vault,
+  _: string,
+  kept: readonly ReportedBackup[],
+): Promise<Damage> {
   const { trust, lookupProtocol, signal } = facts;
   const publicKeys = [...trust.values()];
   const sets = kept.map(({ id }) => id);
@@ -93,7 +98,7 @@ async function verifyChainCopy(
   facts: ReportFacts,
   vault: Vault,
   node: string,
-  kept: readonly Backup[],
+  kept: readonly ReportedBackup[],
 ): Promise<Damage> {
   const { trust, signal, verified } = facts;
   const { report } = await verifyHistory(node, { vault, trust, signal, network: verified.network, depth: 'structure' });
@@ -103,7 +108,7 @@ async function verifyChainCopy(
 
 async function findCopyProblem(
   second: Vault,
-  backup: Backup,
+  backup: ReportedBackup,
   damage: Damage,
 ): Promise<{ readonly text: string; readonly mayFollow?: true } | undefined> {
   const bytes = await second.get(backup.key);

@@ -50,11 +50,7 @@ export async function storeAbsentIdentitiesMarker(
     identity: participant ?? earlier.participant ?? node,
     ...toAbsence(reason, earlier.lastIn),
   });
-  const { key, bytes, sha256, value } = await putIfAbsentAndReadStored(
-    vault,
-    `${prefix}${component}${ABSENT_SUFFIX}`,
-    wanted,
-  );
+  const { key, bytes, sha256, value } = await getOrPut(vault, `${prefix}${component}${ABSENT_SUFFIX}`, wanted);
   const size = bytes.length;
   return {
     startedAt,
@@ -78,11 +74,7 @@ function toAbsence(reason: AbsenceReason, lastSetWithIdentities: string | undefi
   };
 }
 
-async function putIfAbsentAndReadStored(
-  vault: Vault,
-  key: string,
-  marker: AbsentIdentities,
-): Promise<Document<AbsentIdentities>> {
+async function getOrPut(vault: Vault, key: string, marker: AbsentIdentities): Promise<Document<AbsentIdentities>> {
   await vault.putOnce(key, toCanonicalBytes(marker));
   const stored = await readDocument(vault, key, AbsentIdentities);
   if (stored === undefined) throw new Error(`${key} was written, but is missing`);

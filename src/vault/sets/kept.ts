@@ -4,20 +4,15 @@ import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { readManifest, readTombstone, type StoredSet } from '../manifests.ts';
+import { getManifestKey, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import { listManifestSeqs, readManifest, readTombstone, type StoredSet } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { readRetentionSummary } from './summary.ts';
 
 /** Numbers of the backups that a summary does not show as expired, ascending. Without a summary: of all backups. */
 export async function listOpenSeqs(vault: Vault, node: string, summary: RetentionSummary | undefined) {
-  const seqs: number[] = [...(summary?.open ?? [])];
-  for await (const { key } of vault.list(getManifestsPrefix(node), summary && getManifestKey(node, summary.seq))) {
-    const seq = parseKeyNumber(key);
-    if (seq !== undefined) seqs.push(seq);
-  }
-  return seqs;
+  return [...(summary?.open ?? []), ...(await listManifestSeqs(vault, node, summary?.seq))];
 }
 
 interface KeptOptions {

@@ -134,7 +134,7 @@ async function planRetentionSinceSummary(
   const { vault, node, now, snapshots = [] } = request;
   const volumes = request.volumes?.snapshots ?? [];
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network };
-  const { proven, foreign, entries } = await verifyLogAndPartitionSetsByTrust(request, store.network, trust, summary);
+  const { proven, foreign, entries } = await partitionSetsByTrust(request, store.network, trust, summary);
   const sizes = await listSetObjectSizes(vault, node, entries);
   const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
   const { decided, damaged } = await decideSets(request, { all, sizes, store, trust, summary });
@@ -348,7 +348,7 @@ async function hasActiveRetentionHold(
 }
 
 /** `foreign` has the sets signed by an unknown key. Rejects with `RetentionRefused` for any other problem. */
-async function verifyLogAndPartitionSetsByTrust(
+async function partitionSetsByTrust(
   { vault, node }: RetentionRequest,
   network: string | undefined,
   trust: Trust,

@@ -58,7 +58,7 @@ export async function sealManifest(
   ports: SigningPorts,
 ): Promise<StoredManifest> {
   const planned = sortIntoWaves(run.components, protocol);
-  const receipts = await readReceiptsAndAssertCaptureOrder(run, fence, planned.predecessors, ports.vault);
+  const receipts = await readVerifiedReceipts(run, fence, planned.predecessors, ports.vault);
   const readings = run.components.map((each) => toRecordedPosition(each, receipts.get(each.component)?.end.value));
   const laws = restrictInvariantsToDeclaredSources(run.components, protocol.laws);
   const verdict = evaluateInvariants({ laws, sameIdentity: protocol.sameIdentity, readings, order: planned.order });
@@ -113,7 +113,7 @@ async function appendManifestUnlessSlotSealed(
   }
 }
 
-async function readReceiptsAndAssertCaptureOrder(
+async function readVerifiedReceipts(
   run: Run,
   fence: Fence,
   predecessors: Readonly<Record<string, readonly string[]>>,

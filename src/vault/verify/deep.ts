@@ -71,7 +71,7 @@ export async function verifySetContents(
       reread.push({ component, role, reading: undefined, absent: true });
       continue;
     }
-    const reading = await readPositionsAndCompareWithReceipt(
+    const reading = await verifyArtifactPositions(
       { component, role, artifact },
       { ...verification, protocol: verification.protocol },
       options,
@@ -94,7 +94,7 @@ export async function verifySetContents(
  * Reads one artifact to its end, and compares its positions with the receipt. Undefined if it has none, or cannot be read;
  * `findings` then says why.
  */
-export async function readPositionsAndCompareWithReceipt(
+export async function verifyArtifactPositions(
   { component, role, artifact }: SetVerification['artifacts'][number],
   { protocol, receipts }: { readonly protocol: Protocol } & Pick<SetVerification, 'receipts'>,
   options: ContentOptions,

@@ -1,5 +1,5 @@
 import { formatCount } from '../../core/format-count.ts';
-import { type ManifestLog } from '../../core/seen.ts';
+import { type SeenLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { findPgBackRestReference } from '../../core/sets/pgbackrest.ts';
 import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
@@ -29,7 +29,7 @@ interface VerifyScope extends Unread {
 
 /** The parts of a verification's report that decide which limits apply. */
 interface VerifyResults {
-  readonly trails: readonly ManifestLog[];
+  readonly trails: readonly SeenLog[];
   readonly sets: readonly unknown[];
   readonly chains: readonly HistoryReport[];
   readonly members: readonly unknown[];

@@ -27,7 +27,7 @@ import {
   type SignedDocument,
 } from '../members/documents.ts';
 import type { MemberHeads, MemberReport } from '../members/verify-deliveries.ts';
-import type { VerifyContext } from '../members/verify-documents.ts';
+import type { MemberVerifyContext } from '../members/verify-documents.ts';
 import { verifyDestinationMatchesRegistration, verifyMemberVersions } from '../members/verify-registry.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
@@ -57,7 +57,7 @@ export async function buildMemberCheckpoints(
  * wrong; the full verification that follows gives the exact cause.
  */
 export async function verifyMembersSinceCheckpoint(
-  context: VerifyContext,
+  context: MemberVerifyContext,
   heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
   known: readonly KnownMember[],
@@ -87,7 +87,7 @@ interface SharedInputs {
 
 /** Resolves to the newest receipt. Rejects with `NotADocument`. */
 async function verifyMemberSinceCheckpoint(
-  context: VerifyContext,
+  context: MemberVerifyContext,
   { member, receipts, proofs }: MemberHeads,
   { units, shared, signers }: SharedInputs,
   known: KnownMember,
@@ -160,7 +160,7 @@ async function verifyMemberSinceCheckpoint(
 
 /** The newest document of the checkpoint, and all later ones, each with a good signature by a trusted key. */
 async function* readDocumentsSinceCheckpoint<T extends MemberDocument & { readonly network: string }>(
-  { vault, network, trust }: VerifyContext,
+  { vault, network, trust }: MemberVerifyContext,
   kind: DocumentKind<T>,
   member: string,
   checkpointHead: KnownMember['proofs'],

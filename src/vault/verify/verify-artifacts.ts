@@ -9,7 +9,7 @@ import type { SetVerification } from '../sets/verify-set.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
 
 /** Checks each component's role, artifact ownership and plain size in its receipt. Reads no artifact. */
-export function verifyReceiptRolesOwnersAndSizes({ artifacts, receipts }: SetVerification): Finding[] {
+export function verifyReceiptContents({ artifacts, receipts }: SetVerification): Finding[] {
   const findings: Finding[] = [];
   for (const [component, role] of new Map(artifacts.map((each) => [each.component, each.role]))) {
     const reading = receipts.get(component)?.end?.value.reading;

@@ -3,7 +3,7 @@ import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../..
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
-import type { ManifestLog } from '../../core/seen.ts';
+import type { SeenLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
 import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
@@ -33,7 +33,7 @@ import { verifySize } from '../verify-size.ts';
 import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';
-import { verifyArtifactWithoutDecrypting, verifyReceiptRolesOwnersAndSizes } from './verify-artifacts.ts';
+import { verifyArtifactWithoutDecrypting, verifyReceiptContents } from './verify-artifacts.ts';
 import {
   noteSuccessorAndUntrustedSigners,
   verifyDrills,
@@ -95,7 +95,7 @@ export interface VerifyReport {
   /** Undefined if the vault does not say. */
   readonly network: NetworkName | undefined;
   /** Every readable manifest, for each log. */
-  readonly trails: readonly ManifestLog[];
+  readonly trails: readonly SeenLog[];
   readonly heads: readonly { readonly node: string; readonly seq: number; readonly sha256: string }[];
   readonly sets: readonly SetReport[];
   /** Histories of chains. Empty if only some sets were asked for. */
@@ -126,7 +126,7 @@ interface VerifyState {
   readonly network: NetworkName | undefined;
   readonly trust: Trust;
   readonly findings: Finding[];
-  readonly trails: ManifestLog[];
+  readonly trails: SeenLog[];
   readonly signers: Set<string>;
   /** Signers of the newest manifest of each log. */
   readonly newestSigners: Set<string>;
@@ -243,7 +243,7 @@ const findCheckpointLog = (
 function addVerifiedLogToState(
   { known, alwaysProved = ALWAYS_VERIFIED_MANIFESTS }: VerifyOptions,
   found: VerifyState,
-  { kind, node }: Pick<ManifestLog, 'kind' | 'node'>,
+  { kind, node }: Pick<SeenLog, 'kind' | 'node'>,
   newlyVerifiedManifests: readonly VerifiedManifest[],
 ): void {
   const before = findCheckpointLog(known, kind, node)?.log.manifests ?? [];
@@ -298,7 +298,7 @@ async function verifySetsOfLog(
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
   const sizes = await listSetObjectSizes(vault, node, wanted);
   const verifyEntryAndBuildSetReport = (entry: LogEntry) =>
-    verifySetAndBuildReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
+    buildSetReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
   const reports = await mapConcurrent(wanted, verifyEntryAndBuildSetReport, getSetConcurrency(options));
   const newest = log.entries.at(-1)?.manifest;
   if (newest) found.newestSigners.add(newest.value.signer);
@@ -369,7 +369,7 @@ const getSetConcurrency = ({ depth, deep }: VerifyOptions): number =>
   depth === 'structure' ? 32 : deep === undefined ? 4 : 1;
 
 /** Adds findings about the vault as a whole to a report. */
-export function addFindingsAndRecomputeStatus(report: VerifyReport, extraFindings: readonly Finding[]): VerifyReport {
+export function withVaultFindings(report: VerifyReport, extraFindings: readonly Finding[]): VerifyReport {
   const all = { ...report, findings: [...report.findings, ...extraFindings] };
   return { ...all, status: getWorstFindingStatus(collectAllFindings(all)) };
 }
@@ -384,7 +384,7 @@ const collectAllFindings = ({
   ...[...sets, ...chains, ...members].flatMap((each) => each.findings),
 ];
 
-const getLogHeads = (trails: readonly ManifestLog[]): VerifyReport['heads'] =>
+const getLogHeads = (trails: readonly SeenLog[]): VerifyReport['heads'] =>
   trails.flatMap(({ node, seals }) => seals.slice(-1).map(({ seq, sha256 }) => ({ node, seq, sha256 })));
 
 /** The sizes of a node's stored objects, and cached results of reading them. */
@@ -394,7 +394,7 @@ interface StoredBytes {
   readonly read: Map<string, Promise<Finding[]>>;
 }
 
-async function verifySetAndBuildReport(
+async function buildSetReport(
   setId: string,
   entry: LogEntry,
   stored: StoredBytes,
@@ -411,7 +411,7 @@ async function verifySetAndBuildReport(
   const { revivesExpired = options.sets !== undefined } = options;
   const expired =
     entry.tombstone !== undefined && !(revivesExpired && (await hasAllFiles(options.vault, proof, stored.sizes)));
-  const findings = [...entry.findings, ...proof.findings, ...verifyReceiptRolesOwnersAndSizes(proof)];
+  const findings = [...entry.findings, ...proof.findings, ...verifyReceiptContents(proof)];
   let bytes = 0;
   if (expired) {
     findings.push({

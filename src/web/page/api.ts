@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import type { ProblemJson, Snapshot, ViewData, ViewName } from '../../features/console/contract.ts';
+import type { CachedView, ProblemJson, ViewData, ViewName } from '../../features/console/contract.ts';
 
 const TOKEN_KEY = 'ledgerhold.token';
 
@@ -49,7 +49,7 @@ export function formatViewPath(name: ViewName, query: Query = {}): string {
   return `views/${name}?${new URLSearchParams(given)}`;
 }
 
-export const fetchView = <Name extends ViewName>(name: Name, query?: Query): Promise<Snapshot<ViewData<Name>>> =>
+export const fetchView = <Name extends ViewName>(name: Name, query?: Query): Promise<CachedView<ViewData<Name>>> =>
   callApi('GET', formatViewPath(name, query));
 
 /** Exchanges the code of a sign-in link, and takes it out of the address and the history. */

@@ -2,10 +2,10 @@ import { computed, type Signal, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type {
   ActionJson,
+  CachedView,
   ConsoleStateJson,
   JobJson,
   ProblemJson,
-  Snapshot,
   ViewData,
   ViewName,
 } from '../../features/console/contract.ts';
@@ -41,11 +41,11 @@ let clockOffset = 0;
 let timer: number | undefined;
 let newestPoll = 0;
 let lastLocalId = 0;
-const views = new Map<string, Signal<Resource<Snapshot<unknown>>>>();
+const views = new Map<string, Signal<Resource<CachedView<unknown>>>>();
 const polledPaths = new Set<{ readonly path: string }>();
 const loading = new Map<string, Promise<void>>();
 
-function getView(path: string): Signal<Resource<Snapshot<unknown>>> {
+function getView(path: string): Signal<Resource<CachedView<unknown>>> {
   const view = views.get(path) ?? signal({});
   views.set(path, view);
   return view;
@@ -55,7 +55,7 @@ function loadView(path: string): Promise<void> {
   const view = getView(path);
   const request =
     loading.get(path) ??
-    callApi<Snapshot<unknown>>('GET', path)
+    callApi<CachedView<unknown>>('GET', path)
       .then(
         (value) => ({ value }),
         (error: unknown) => ({ value: view.peek().value, problem: toProblem(error) }),
@@ -76,7 +76,7 @@ export function useView<Name extends ViewName>(
   name: Name,
   query?: Query,
   { isPolled = true } = {},
-): Resource<Snapshot<ViewData<Name>>> {
+): Resource<CachedView<ViewData<Name>>> {
   const path = formatViewPath(name, query);
   useEffect(() => {
     const subscription = { path };
@@ -84,7 +84,7 @@ export function useView<Name extends ViewName>(
     void loadView(path);
     return () => void polledPaths.delete(subscription);
   }, [path, isPolled]);
-  return getView(path).value as Resource<Snapshot<ViewData<Name>>>;
+  return getView(path).value as Resource<CachedView<ViewData<Name>>>;
 }
 
 /** Reads the state and the shown views now, and again after a while. A hidden tab costs no requests. */

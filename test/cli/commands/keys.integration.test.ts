@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { chooseStoredSet } from '../../../src/features/restore/plan/choose-set.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
-import { openSignerAndEndorseEarlierKeys, readConfigPublicKeys } from '../../../src/features/shared/signing-keys.ts';
+import { openVaultSigner, readConfigPublicKeys } from '../../../src/features/shared/signing-keys.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { getEndorsementKey, getPublicKeyObjectKey } from '../../../src/vault/layout.ts';
@@ -156,7 +156,7 @@ describe('a signing key that was lost', () => {
     await rm(join(cwd, 'signing-key.pem'));
     expect(await readConfigPublicKeys(await load())).toEqual([await old.signer.fingerprint()]);
     await writeFile(join(cwd, 'signing-key.pem'), next.privateKey, { mode: 0o600 });
-    await openSignerAndEndorseEarlierKeys(await load(), vault());
+    await openVaultSigner(await load(), vault());
     await seal(next, SECOND);
     expect((await signing())[0]).toMatchObject({ level: 'ok' });
     // The new public key is all that anybody needs from now on; the lost one endorses nobody.

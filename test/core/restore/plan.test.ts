@@ -5,11 +5,11 @@ import { Instant, Sha256 } from '../../../src/core/names.ts';
 import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
 import {
   buildRestoredInstanceName,
+  buildRestorePlan,
   buildStagingAndOldDatabaseNames,
   NoTarget,
   PartialRestore,
   type PlanInput,
-  planRestore,
   RestorePlan,
   VolumeShared,
 } from '../../../src/core/restore/plan.ts';
@@ -74,7 +74,7 @@ const input: PlanInput = {
 
 describe('a restore plan', () => {
   test('a plan describes everything that apply does', () => {
-    const plan = planRestore(input);
+    const plan = buildRestorePlan(input);
     expect(RestorePlan.parse(JSON.parse(JSON.stringify(plan)))).toEqual(plan);
     expect(plan.components.map(({ component, target }) => [component, target])).toEqual([
       ['identities', { kind: 'file', how: 'for re-onboarding' }],
@@ -94,16 +94,16 @@ describe('a restore plan', () => {
   });
 
   test('never rolls back a participant while its app stays ahead of it', () => {
-    expect(() => planRestore({ ...input, only: 'participant' })).toThrow(PartialRestore);
-    expect(planRestore({ ...input, only: 'validator-app' }).components).toHaveLength(1);
+    expect(() => buildRestorePlan({ ...input, only: 'participant' })).toThrow(PartialRestore);
+    expect(buildRestorePlan({ ...input, only: 'validator-app' }).components).toHaveLength(1);
     const facts = { 'validator-app.volumeSnapshot': 'splice/one', 'participant.volumeSnapshot': 'splice/one' };
     const shared = { value: { ...manifest, facts }, sha256: ZERO };
-    expect(() => planRestore({ ...input, manifest: shared, only: 'validator-app' })).toThrow(VolumeShared);
+    expect(() => buildRestorePlan({ ...input, manifest: shared, only: 'validator-app' })).toThrow(VolumeShared);
   });
 
   test('a plan is refused if a component has no destination', () => {
-    expect(() => planRestore({ ...input, targets: { identities: { how: '' } } })).toThrow(NoTarget);
-    expect(() => planRestore({ ...input, only: 'mediator' })).toThrow('the backup has no mediator');
+    expect(() => buildRestorePlan({ ...input, targets: { identities: { how: '' } } })).toThrow(NoTarget);
+    expect(() => buildRestorePlan({ ...input, only: 'mediator' })).toThrow('the backup has no mediator');
   });
 });
 

@@ -21,20 +21,20 @@ const run = (more: Partial<RunFolder>): RunFolder => ({
 
 describe('cleanup of failed runs’ files', () => {
   test.each<[string, Partial<RunFolder>, boolean]>([
-    ['a run that failed two days ago is swept', {}, true],
-    ['a run whose lease expired two days ago is swept', { lease: lease('held', 48) }, true],
+    ['a run that failed two days ago is cleaned up', {}, true],
+    ['a run whose lease expired two days ago is cleaned up', { lease: lease('held', 48) }, true],
     [
-      'an attempt that was taken over, and whose slot is sealed since, is swept',
+      'an attempt that was taken over, and whose backup has finished since, is cleaned up',
       { lease: lease('sealed', 48, 2) },
       true,
     ],
     ['what a manifest cites stays, whatever its lease says', { cited: true }, false],
     ['a run with a live lease stays', { lease: lease('held', -0.1) }, false],
-    ['an older attempt at a slot with a live lease stays', { lease: lease('held', -0.1, 2) }, false],
+    ['an older attempt at a backup with a live lease stays', { lease: lease('held', -0.1, 2) }, false],
     ['a run that ended within a day stays', { lease: lease('failed', 23) }, false],
     ['a run without a lease stays', { lease: undefined }, false],
     ['a run whose attempt is newer than its lease stays', { fence: 2 }, false],
-    ['a run that its lease calls sealed stays, although nothing cites it', { lease: lease('sealed', 48) }, false],
+    ['a run that its lease calls finished stays, although nothing cites it', { lease: lease('sealed', 48) }, false],
   ])('cleanup of failed runs: %s', (_, more, sweep) => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });

@@ -23,8 +23,8 @@ import { decodeConsecutiveBatches, encodeBatch } from '../../../src/features/lig
 import { getLogPath, listNewestSnapshotAndLogs } from '../../../src/features/lightning/log/files.ts';
 import { encodeRecord, RECORD, RECORD_HEADER_BYTES } from '../../../src/features/lightning/log/record.ts';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
-import { sendReportAndDrainSpool } from '../../../src/features/lightning/plugin/open-replica.ts';
-import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
+import { synchronizeReplica } from '../../../src/features/lightning/plugin/open-replica.ts';
+import type { ReplicaConnection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
 import { getSpoolFolder, readSpoolSummary } from '../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolReplica } from '../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
@@ -430,7 +430,7 @@ export class FaultSimulation {
     { unlessKilled, onKill }: WorkerLifecycle,
     spooling: Spooling,
     report: NodeReport,
-  ): Promise<Connection> {
+  ): Promise<ReplicaConnection> {
     const replica = await this.#connect(lease);
     onKill(() => replica.close());
     const append = async (write: AnyWrite): Promise<void> => {
@@ -448,7 +448,7 @@ export class FaultSimulation {
       append: (write) => unlessKilled(append(write)),
       close: () => replica.close(),
     };
-    return sendReportAndDrainSpool(greets, spooling, report);
+    return synchronizeReplica(greets, spooling, report);
   }
 
   #connect(lease: number): Promise<Replica> {

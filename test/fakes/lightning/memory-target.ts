@@ -1,10 +1,10 @@
 import { TargetAway, WriteRefused } from '../../../src/features/lightning/errors.ts';
 import { classifyWrite, type LogHead } from '../../../src/features/lightning/log/decide.ts';
-import type { AnyWrite, NodeReport, Target, Write } from '../../../src/features/lightning/ports.ts';
+import type { AnyWrite, NodeReport, Write, WriteTarget } from '../../../src/features/lightning/ports.ts';
 import { packWrite, unpackStatements } from '../../../src/features/lightning/statements.ts';
 
 /** Keeps writes in memory, by the rules of a replica. */
-export class MemoryTarget implements Target {
+export class MemoryTarget implements WriteTarget {
   /** The stored writes, in replay order. */
   writes: Write[] = [];
   readonly reports: NodeReport[] = [];

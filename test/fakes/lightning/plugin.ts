@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream';
-import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
+import type { ReplicaConnection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
 import {
   type SupervisorOptions,
   superviseWorker,
@@ -20,7 +20,7 @@ export interface WorkerLifecycle {
 }
 
 interface InProcessWorkerOptions extends Pick<WorkerOptions, 'pause' | 'spooling'> {
-  readonly open: (life: WorkerLifecycle, report: NodeReport) => Promise<Connection>;
+  readonly open: (life: WorkerLifecycle, report: NodeReport) => Promise<ReplicaConnection>;
 }
 
 /** Runs the plugin's worker in this process. Once killed, the worker does no more I/O. */
@@ -47,7 +47,7 @@ export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerO
     const settled = await result.catch((error: unknown) => (isDead ? hangForever() : Promise.reject(error)));
     return isDead ? hangForever() : settled;
   };
-  const openAlive = async (report: NodeReport): Promise<Connection> => {
+  const openAlive = async (report: NodeReport): Promise<ReplicaConnection> => {
     if (isDead) return hangForever();
     const target = await unlessKilled(open({ unlessKilled, onKill }, report));
     onKill(() => target.close().catch(() => {}));

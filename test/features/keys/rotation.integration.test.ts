@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { backUpAndCheckNewKey } from '../../../src/features/keys/begin.ts';
+import { beginRotation } from '../../../src/features/keys/begin.ts';
 import {
   RotationBeginJson,
   RotationStatusJson,
@@ -22,7 +22,7 @@ test('revoking the old key is blocked as long as the node’s keys cannot be rea
   expect(before).toEqual({ node: 'toy-1', check: undefined });
   assertMatchesSchema(RotationStatusJson, toRotationStatusJson(before));
 
-  const begun = await backUpAndCheckNewKey(ctx, {
+  const begun = await beginRotation(ctx, {
     key,
     runBackup: async ({ slot, reason }) => void (await runToyBackup(deployment.fixture, slot, { reason })),
   });
@@ -40,6 +40,6 @@ test('a failed backup warns against revoking the old key', async () => {
   const events: ProgressEvent[] = [];
   const ctx = await loadTestContext({ cwd: deployment.cwd, events });
   const failure = new Error('the database is down');
-  await expect(backUpAndCheckNewKey(ctx, { key, runBackup: () => Promise.reject(failure) })).rejects.toBe(failure);
+  await expect(beginRotation(ctx, { key, runBackup: () => Promise.reject(failure) })).rejects.toBe(failure);
   expect(events).toEqual([{ type: 'warning', message: expect.stringContaining('DO NOT REVOKE') }]);
 });

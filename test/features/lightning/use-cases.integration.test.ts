@@ -8,7 +8,7 @@ import * as json from '../../../src/features/lightning/use-cases/json.ts';
 import { exportDatabaseForInspection } from '../../../src/features/lightning/use-cases/records.ts';
 import { runReplica } from '../../../src/features/lightning/use-cases/replica.ts';
 import { restoreDatabase } from '../../../src/features/lightning/use-cases/restore.ts';
-import { writePluginSettingsAndListSteps } from '../../../src/features/lightning/use-cases/setup.ts';
+import { setUpPlugin } from '../../../src/features/lightning/use-cases/setup.ts';
 import { shipToVault } from '../../../src/features/lightning/use-cases/ship.ts';
 import { uploadStoppedNodeDatabase } from '../../../src/features/lightning/use-cases/snapshot.ts';
 import { queryReplicaHealth } from '../../../src/features/lightning/use-cases/status.ts';
@@ -31,8 +31,7 @@ beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-lightning-'));
   ctx = createTestContext({ cwd, env: { HOME: cwd } });
   const pins = [];
-  for (const machine of [OLD, NEW])
-    pins.push((await writePluginSettingsAndListSteps(ctx, { ...machine, node: 'shop' })).pin);
+  for (const machine of [OLD, NEW]) pins.push((await setUpPlugin(ctx, { ...machine, node: 'shop' })).pin);
   const abort = new AbortController();
   const started = Promise.withResolvers<string>();
   const running = runReplica(
@@ -51,7 +50,7 @@ beforeEach(async () => {
   };
   const [, port, pin = ''] = /:(\d+)=(\w+)$/.exec(await Promise.race([started.promise, running])) ?? [];
   const replica = { host: '127.0.0.1', port: Number(port), pin };
-  for (const machine of [OLD, NEW]) await writePluginSettingsAndListSteps(ctx, { ...machine, replica });
+  for (const machine of [OLD, NEW]) await setUpPlugin(ctx, { ...machine, replica });
 });
 afterEach(async () => {
   await stopReplica();
@@ -66,7 +65,7 @@ function uploadDatabase() {
 }
 
 test('lightning check refuses a node whose config lacks the line that setup printed', async () => {
-  const setup = await writePluginSettingsAndListSteps(ctx, { ...OLD, aloneAfter: 30 });
+  const setup = await setUpPlugin(ctx, { ...OLD, aloneAfter: 30 });
   expect(setup).toMatchObject({ node: 'shop', replica: { host: '127.0.0.1' } });
   expect(setup.steps).toContainEqual([`Add this line to ${join(cwd, 'old/bitcoin/config')}:`, setup.line]);
   assertMatchesSchema(json.PluginSetupJson, json.toPluginSetupJson(setup));

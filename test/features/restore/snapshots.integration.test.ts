@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
 import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
-import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
+import { buildRestorePlan, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import { type LogWindow, toPointInTimePlan } from '../../../src/core/restore/points.ts';
 import type { FoundCopy, RdsTarget, SnapshotCopies } from '../../../src/core/restore/rds.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
@@ -89,7 +89,7 @@ beforeEach(async () => {
   for (const { component, artifact } of proof.artifacts) {
     targets[component] = { snapshot: await readSnapshotReference(vault, artifact) };
   }
-  plan = planRestore({
+  plan = buildRestorePlan({
     id: 'a plan',
     createdAt: Instant.parse('2026-11-01T01:00:00.000Z'),
     vault: vault.url,

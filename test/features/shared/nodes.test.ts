@@ -5,7 +5,7 @@ import { SecretMissing } from '../../../src/config/secrets.ts';
 import {
   assertLocalCaptureSupported,
   describeRdsSnapshotCall,
-  listRdsSources,
+  listSnapshotSources,
 } from '../../../src/features/backup/snapshot-sources.ts';
 import {
   type LoadedConfig,
@@ -105,7 +105,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const prepared = await prepare(urls, synchronizer.replace(mediator, 'rdsCluster: my-db'));
     expect(prepared.databases.has('mediator')).toBe(false);
-    expect(listRdsSources(prepared.node).map(describeRdsSnapshotCall)).toEqual([
+    expect(listSnapshotSources(prepared.node).map(describeRdsSnapshotCall)).toEqual([
       'rds:CreateDBClusterSnapshot of my-db',
     ]);
     expect(() => assertLocalCaptureSupported(prepared)).toThrow(NotSupportedYet);

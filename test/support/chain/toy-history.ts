@@ -3,7 +3,7 @@ import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import {
   type ChainRuntimePorts,
-  type ChainState,
+  type ChainWorkflowState,
   createChainRuntime,
 } from '../../../src/features/backup/runtime/chain.ts';
 import { getCanonicalRecords, readHistory } from '../../../src/vault/chain/history.ts';
@@ -61,7 +61,7 @@ export async function createHistoryRunner<V extends Vault>(
     blocksPerFile: () => source.blocksPerFile,
   };
   const workflow = createChainRuntime(loadBuiltWorkflow('chain'), ports);
-  const run = (slot: string): Promise<ChainState> => {
+  const run = (slot: string): Promise<ChainWorkflowState> => {
     runs += 1;
     return workflow(buildChainRun(network, slot), { executionId: `run-${runs}` });
   };

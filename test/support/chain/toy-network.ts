@@ -1,4 +1,4 @@
-import { ConsensusStalled, type Evidence, type FileCompression, NodeBehind } from '../../../src/core/chain/chain.ts';
+import { ConsensusStalled, type EndEvidence, type FileCompression, NodeBehind } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { compareBlockWithValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
@@ -53,7 +53,7 @@ export async function extendChain(chain: ToyChain, keep: number, more: readonly 
 interface ToySettings {
   readonly blocksPerFile?: number;
   readonly compression?: FileCompression;
-  readonly rule?: Evidence['rule'];
+  readonly rule?: EndEvidence['rule'];
 }
 
 /** The chain as steps ask for it, agreed on without validators that could differ: all say what the monitor says. */
@@ -61,7 +61,7 @@ export function createToySource(
   monitor: ToyNode,
   { blocksPerFile = 4, compression = 'none', rule = 'all' }: ToySettings = {},
 ): ChainSource {
-  const agree = async (lowest: number, highest: number): Promise<Evidence> => {
+  const agree = async (lowest: number, highest: number): Promise<EndEvidence> => {
     const number = Math.min(highest, await monitor.fetchHead());
     if (number < lowest) throw new NodeBehind(`${monitor.name} is behind ${lowest}`, 'Wait.');
     const hash = monitor.chain.hashes[number];

@@ -1,11 +1,16 @@
 import type { RuleChoice } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
 import type { Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
-import { createBlockVerifier, type Findings } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { type BlockFindings, createBlockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 
 /** Verifies bytes as a file of them would be, in pieces of a size. */
-export function verifyBytes(bytes: Uint8Array, keccak: Keccak, rule: RuleChoice = 'auto', piece = 1 << 20): Findings {
+export function verifyBytes(
+  bytes: Uint8Array,
+  keccak: Keccak,
+  rule: RuleChoice = 'auto',
+  piece = 1 << 20,
+): BlockFindings {
   const verifier = createBlockVerifier(keccak, rule);
   const cutter = createBlockSplitter(verifier.block);
   try {

@@ -1,4 +1,4 @@
-import type { Statement } from '../../../src/core/members/bucket-policy.ts';
+import type { PolicyStatement } from '../../../src/core/members/bucket-policy.ts';
 import { buildBucketArn, buildMemberBucketPolicy, type MemberAccess } from '../../../src/core/members/policy.ts';
 
 /**
@@ -20,7 +20,7 @@ export function buildVersitygwPolicy(access: MemberAccess, owner: string): strin
 }
 
 /** About our role alone, by what may be done where. */
-function isKnown({ Action, Resource, Condition = {} }: Statement): boolean {
+function isKnown({ Action, Resource, Condition = {} }: PolicyStatement): boolean {
   const role = Object.keys(Condition).join() === 'ArnEquals';
   return role && Object.keys(Condition['ArnEquals'] ?? {}).join() === 'aws:PrincipalArn' && Boolean(Action && Resource);
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
-import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
+import { buildRestorePlan, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ApplyOptions } from '../../../src/features/restore/apply/apply-plan.ts';
 import { formatServerAddress } from '../../../src/features/restore/apply/destinations.ts';
@@ -77,7 +77,7 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
         server: formatServerAddress(source(component)),
         database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
       });
-      const plan = planRestore({
+      const plan = buildRestorePlan({
         id: randomUUID(),
         createdAt: Instant.parse(new Date().toISOString()),
         vault: vault.url,

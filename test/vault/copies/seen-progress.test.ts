@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { readLongestStallSeconds, recordPercentAndGetStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
+import { readLongestStallSeconds, trackStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('one component’s progress is not confused with another’s whose name has the same prefix', async () => {
   const vault = new MemoryVault();
   const at = (minutes: number) => new Date(Date.parse('2026-11-01T00:00:00Z') + minutes * 60_000);
   const capture = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };
-  await recordPercentAndGetStallSeconds(vault, { ...capture, component: 'app' }, 0, at(0));
-  await recordPercentAndGetStallSeconds(vault, { ...capture, component: 'app-2' }, 50, at(30));
+  await trackStallSeconds(vault, { ...capture, component: 'app' }, 0, at(0));
+  await trackStallSeconds(vault, { ...capture, component: 'app-2' }, 50, at(30));
   expect(await readLongestStallSeconds(vault, { ...capture, component: 'app' }, at(60))).toBe(3600);
 });

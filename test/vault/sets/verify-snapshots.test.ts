@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { type Evidence, evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
+import { evaluateInvariants, type InvariantInput, type Reading } from '../../../src/core/sets/positions.ts';
 import { verifySetContents } from '../../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -129,8 +129,8 @@ describe('the verdict', () => {
   });
   const snapshot = (component: string) => ({ component, role: component, inSnapshot: true });
   const verdict = (
-    readings: Evidence['readings'],
-    order: Evidence['order'] = [
+    readings: InvariantInput['readings'],
+    order: InvariantInput['order'] = [
       ['app', 'ledger'],
       ['wallet', 'ledger'],
     ],

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import type { ChainAgreement, ChainRecord, Evidence } from '../../../src/core/chain/chain.ts';
+import type { ChainAgreement, ChainRecord, EndEvidence } from '../../../src/core/chain/chain.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import type { EndReceipt } from '../../../src/core/sets/receipts.ts';
@@ -106,7 +106,7 @@ const saying =
   (objects: Objects) =>
     forgeDocument<T>(objects, fixture.keys.signer, key, change);
 
-const evidence = (change: (value: Evidence) => object) => (value: { readonly evidence: Evidence }) => ({
+const evidence = (change: (value: EndEvidence) => object) => (value: { readonly evidence: EndEvidence }) => ({
   evidence: { ...value.evidence, ...change(value.evidence) },
 });
 

@@ -1,9 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { PluginSetupJson, toPluginSetupJson } from '../../../features/lightning/use-cases/json.ts';
-import {
-  type PluginSetupRequest,
-  writePluginSettingsAndListSteps,
-} from '../../../features/lightning/use-cases/setup.ts';
+import { type PluginSetupRequest, setUpPlugin } from '../../../features/lightning/use-cases/setup.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatSetupNextSteps } from '../../render/lightning/results.ts';
@@ -26,7 +23,7 @@ export function defineSetup(command: Command, act: HandlerFactory): void {
 }
 
 async function runPluginSetup(cli: CliContext, flags: Flags, args: readonly string[]): Promise<CommandResult> {
-  const setup = await writePluginSettingsAndListSteps(createBaseContext(cli), { ...flags, args });
+  const setup = await setUpPlugin(createBaseContext(cli), { ...flags, args });
   return {
     exit: 0,
     code: 'WRITTEN',

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { DestinationRequest } from '../../../core/members/api.ts';
-import type { MemberAddress } from '../../../features/members/client/client.ts';
+import type { MemberApiAddress } from '../../../features/members/client/client.ts';
 import * as own from '../../../features/members/client/member.ts';
 import { buildOwnTemplate } from '../../../features/members/client/template.ts';
 import type { BucketOptions } from '../../../features/members/policy/bucket-spec.ts';
@@ -27,7 +27,7 @@ export function define(command: Command, act: HandlerFactory): void {
       .option('--api <url>', 'the URL of the members’ API, from the operator; or set LEDGERHOLD_API')
       .option('--member <id>', 'your id in the network; or set LEDGERHOLD_MEMBER')
       .action(
-        act<Flags & Partial<MemberAddress>>(async (cli, flags) =>
+        act<Flags & Partial<MemberApiAddress>>(async (cli, flags) =>
           run(await own.openMemberClient(createBaseContext(cli), requireAddress(cli, flags)), flags, cli),
         ),
       );
@@ -70,7 +70,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--genesis <file...>', 'also verify who committed the blocks; with several chains: CHAIN=FILE');
 }
 
-function requireAddress({ env }: CliContext, flags: Partial<MemberAddress>): MemberAddress {
+function requireAddress({ env }: CliContext, flags: Partial<MemberApiAddress>): MemberApiAddress {
   const { api = env['LEDGERHOLD_API'], member = env['LEDGERHOLD_MEMBER'] } = flags;
   if (api !== undefined && member !== undefined) return { api, member };
   throw new UsageError(

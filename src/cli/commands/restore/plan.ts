@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
-import { AssessedPlanJson, planRestoreAndAssess } from '../../../features/checks/restore-plan.ts';
+import { AssessedPlanJson, planAssessedRestore } from '../../../features/checks/restore-plan.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import { toRestorePlanJson } from '../../../features/restore/plan/json.ts';
 import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
@@ -69,7 +69,7 @@ export async function runRestorePlan(
   const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }), record };
   const needsConfig = request.at !== undefined || (request.lost !== undefined && vault === undefined);
   const ctx = needsConfig ? await loadContext(cli, access) : await loadVaultContext(cli, access);
-  const { result, assessment } = await planRestoreAndAssess(ctx, request);
+  const { result, assessment } = await planAssessedRestore(ctx, request);
   return {
     ...OUTCOMES[result.status],
     data: { ...toRestorePlanJson(result), assessment },

@@ -4,9 +4,9 @@ import type { VaultAccess } from '../../../features/shared/context.ts';
 import { findChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import { readSetDetails } from '../../../features/status/sets/details.ts';
 import {
-  ChainBackupJson,
+  ChainBackupDetailsJson,
   SetDetailsJson,
-  toChainBackupJson,
+  toChainBackupDetailsJson,
   toSetDetailsJson,
 } from '../../../features/status/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -40,7 +40,7 @@ async function runShowSet(
   if (chain !== undefined) {
     const text = formatChainBackup(chain, cli.clock.now());
     const exit = getSignatureExitCode(chain.signature);
-    return { exit, code: 'SET', data: toChainBackupJson(chain), schema: ChainBackupJson, text };
+    return { exit, code: 'SET', data: toChainBackupDetailsJson(chain), schema: ChainBackupDetailsJson, text };
   }
   const details = await readSetDetails(ctx, request);
   return {

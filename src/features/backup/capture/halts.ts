@@ -104,7 +104,7 @@ export async function withServiceStopped<T>(
   };
   const result = await stopAndWork().catch((error: unknown) => ({ error }));
   const done = target.component === GATE ? 'the restore itself is done' : 'this run stores no backup';
-  await startServiceAndRemoveNote(
+  await restartHaltedService(
     note,
     service,
     ports,
@@ -149,7 +149,7 @@ export async function restartAbandonedServices(
     const error =
       service === undefined
         ? new HaltForgotten(node, at, file)
-        : await startServiceAndRemoveNote(note, service, { ...ports, folder: dirname(file) }).then(
+        : await restartHaltedService(note, service, { ...ports, folder: dirname(file) }).then(
             () => undefined,
             requireLedgerholdError,
           );
@@ -167,7 +167,7 @@ function requireLedgerholdError(error: unknown): LedgerholdError {
  * Starts the service and removes its note. If the start fails, rejects with `LeftStopped` and keeps the note, so that
  * any process may retry. `detail` is added to that message, for what the error would otherwise hide.
  */
-async function startServiceAndRemoveNote(
+async function restartHaltedService(
   note: HaltNote,
   service: StoppableService,
   { folder, service: ports }: HaltPorts,

@@ -2,11 +2,11 @@ import type { EthereumNode, RpcNode, Secret } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
 import { ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import { getChainMachineName } from '../../../core/deployed-names.ts';
-import type { Deployment } from '../../../core/executions.ts';
+import type { AwsEnvironment } from '../../../core/executions.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { BackupRequest } from '../run-backup.ts';
-import { startExecutionAndAwaitOutput } from '../run-execution.ts';
+import { runExecution } from '../run-execution.ts';
 import { type ChainResult, ChainWorkflowOutput, readSealedChainResult } from './run.ts';
 
 /**
@@ -16,7 +16,7 @@ import { type ChainResult, ChainWorkflowOutput, readSealedChainResult } from './
 export function getDeploymentIfChainRunsOnAws(
   { aws }: Config,
   { monitor, validators }: EthereumNode,
-): Deployment | undefined {
+): AwsEnvironment | undefined {
   return [monitor, ...validators].flatMap(listRpcUrlAndCredentials).every(isReadableByLambda) ? aws : undefined;
 }
 
@@ -30,13 +30,13 @@ export async function runChainOnAws(
   ctx: Context,
   { name, protocol }: EthereumNode,
   { slot, reason }: BackupRequest,
-  deployment: Deployment,
+  deployment: AwsEnvironment,
 ): Promise<ChainResult & { readonly execution: string }> {
   const { network } = ctx.config;
   const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
   const executions = createDeploymentExecutionsClient(deployment, getChainMachineName(network, name));
   const run = ChainRun.parse({ network, node: name, protocol, slot, reason });
-  const { execution, output } = await startExecutionAndAwaitOutput(ctx, run, executions);
+  const { execution, output } = await runExecution(ctx, run, executions);
   const vault = await openVault(ctx.config.vault, ctx);
   const result = await readSealedChainResult(vault, run, ChainWorkflowOutput.parse(output));
   // Only the chain's nodes know its current height, and this machine may be unable to reach them.

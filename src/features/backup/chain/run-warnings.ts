@@ -1,4 +1,9 @@
-import { type ChainManifest, describeValidatorAnswer, type Evidence, hasBftBlocks } from '../../../core/chain/chain.ts';
+import {
+  type ChainManifest,
+  describeValidatorAnswer,
+  type EndEvidence,
+  hasBftBlocks,
+} from '../../../core/chain/chain.ts';
 import {
   type Backlog,
   describeBacklog,
@@ -43,7 +48,11 @@ const STANDSTILL_MS = 3_600_000;
  * Warns if a QBFT or IBFT chain has stopped growing. When all configured nodes are stuck at one block, the chain only
  * looks idle. These protocols can really be idle if their genesis delays empty blocks, so the run does not fail.
  */
-async function listStalledChainWarnings(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
+async function listStalledChainWarnings(
+  vault: Vault,
+  manifest: ChainManifest,
+  evidence: EndEvidence,
+): Promise<string[]> {
   if (manifest.records.length > 0) return [];
   const state = await readChainState(vault, manifest.node);
   const last =
@@ -61,7 +70,7 @@ async function listStalledChainWarnings(vault: Vault, manifest: ChainManifest, e
 }
 
 /** Describes each validator that did not agree on the end block, which the `agreement` setting tolerated. */
-export const describeDissentingValidators = ({ answers, end }: Evidence): string[] =>
+export const describeDissentingValidators = ({ answers, end }: EndEvidence): string[] =>
   answers
     .filter(({ outcome }) => outcome !== 'agrees')
     .map((answer) => `block ${end.number} was agreed without one validator: ${describeValidatorAnswer(answer)}`);

@@ -10,11 +10,11 @@ import { type Document, readDocument } from '../../../vault/documents.ts';
 import { getChainManifestKey } from '../../../vault/layout.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { tryRecordSchedules } from '../../shared/schedules.ts';
-import { openSignerAndEndorseEarlierKeys } from '../../shared/signing-keys.ts';
+import { openVaultSigner } from '../../shared/signing-keys.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { addSealCheckIfGenesisConfigured } from '../../verify/genesis.ts';
 import { type BackupRequest, createSlotRunningError, readWorkflowDefinition } from '../run-backup.ts';
-import { type ChainProgress, type ChainState, createChainRuntime } from '../runtime/chain.ts';
+import { type ChainProgress, type ChainWorkflowState, createChainRuntime } from '../runtime/chain.ts';
 import { assertNoSlotCaseConflict } from '../slot-case.ts';
 import { openConfiguredChain } from './source.ts';
 
@@ -62,7 +62,7 @@ export async function runChainBackupLocally(
     vault,
     clock,
     isHolderGone: isHolderProcessCertainlyDead,
-    signer: await openSignerAndEndorseEarlierKeys(ctx, vault),
+    signer: await openVaultSigner(ctx, vault),
     onBlocks,
     openChain: async () => source,
     blocksPerFile: () => node.blocksPerFile,
@@ -84,7 +84,7 @@ export const ChainWorkflowOutput = z.object({
 export async function readSealedChainResult(
   vault: Vault,
   { node, slot }: ChainRun,
-  { claimChainSlot, sealChain }: ChainState | z.infer<typeof ChainWorkflowOutput>,
+  { claimChainSlot, sealChain }: ChainWorkflowState | z.infer<typeof ChainWorkflowOutput>,
 ): Promise<Omit<ChainResult, 'left'>> {
   if (claimChainSlot.outcome === 'running') throw createSlotRunningError(slot, claimChainSlot.fence);
   const seq = sealChain?.seq ?? claimChainSlot.seq;

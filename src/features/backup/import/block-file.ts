@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { ChainRecord, type ChainRun, type Evidence } from '../../../core/chain/chain.ts';
+import { ChainRecord, type ChainRun, type EndEvidence } from '../../../core/chain/chain.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { toInstant } from '../../../core/names.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
@@ -20,13 +20,13 @@ import { openChainFile, type StoredDigest } from '../../../vault/chain/file.ts';
 import { type Document, putDocumentIfAbsent, readDocument } from '../../../vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../../vault/layout.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import type { HistoryEntry } from './history-file.ts';
+import type { KaleidoHistoryEntry } from './history-file.ts';
 
 /** The run that imports the files. */
 interface ImportTarget {
   readonly run: ChainRun;
   readonly node: EthereumNode;
-  readonly evidence: Evidence;
+  readonly evidence: EndEvidence;
   readonly sealCheck: ChainSource['sealCheck'];
   readonly vault: Vault;
 }
@@ -34,7 +34,7 @@ interface ImportTarget {
 /** Verifies one block file, and stores it with its record. Skips a file that an earlier attempt has imported. */
 export async function importBlockFile(
   ctx: BaseContext,
-  entry: HistoryEntry,
+  entry: KaleidoHistoryEntry,
   folder: string,
   target: ImportTarget,
 ): Promise<Document<ChainRecord>> {

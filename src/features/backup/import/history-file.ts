@@ -6,7 +6,7 @@ import { readTextFile } from '../../../io/text-file.ts';
 import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
-export type HistoryEntry = KaleidoHistory['history'][number];
+export type KaleidoHistoryEntry = KaleidoHistory['history'][number];
 
 const FORMAT_REMEDY =
   'It must have `history` with `file`, `canonical_chain`, `start_block` and `end_block` of each file.';
@@ -16,7 +16,7 @@ const FORMAT_REMEDY =
  */
 export async function readCanonicalHistoryEntries(
   file: string,
-): Promise<{ entries: readonly HistoryEntry[]; leftOut: string[] }> {
+): Promise<{ entries: readonly KaleidoHistoryEntry[]; leftOut: string[] }> {
   const text = await readTextFile(file, MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the JSON file of the other service.', { cause });
   });
@@ -38,7 +38,7 @@ function parseJsonOrThrowUsageError(file: string, text: string): unknown {
 }
 
 /** Checks that the listed files are contiguous from genesis, so that a gap is found before any file is read. */
-function assertNoGaps(file: string, entries: readonly HistoryEntry[]): void {
+function assertNoGaps(file: string, entries: readonly KaleidoHistoryEntry[]): void {
   let next = 0;
   let parent: string | undefined;
   for (const { file: name, start_block: start, end_block: end } of entries) {

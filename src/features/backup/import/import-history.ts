@@ -6,7 +6,7 @@ import {
   type ChainManifest,
   type ChainRecord,
   ChainRun,
-  type Evidence,
+  type EndEvidence,
 } from '../../../core/chain/chain.ts';
 import { defineError } from '../../../core/errors.ts';
 import { Fence, Slot } from '../../../core/names.ts';
@@ -30,7 +30,7 @@ import { openConfiguredChain } from '../chain/source.ts';
 import { createSlotRunningError } from '../run-backup.ts';
 import { createWarningReporter } from '../warn.ts';
 import { importBlockFile } from './block-file.ts';
-import { type HistoryEntry, readCanonicalHistoryEntries } from './history-file.ts';
+import { type KaleidoHistoryEntry, readCanonicalHistoryEntries } from './history-file.ts';
 
 /** The node already has a history, so no other one can be imported. */
 export const HistoryExists = defineError('HistoryExists', 'refused');
@@ -73,7 +73,7 @@ export async function importHistory(ctx: Context, request: ImportHistoryRequest)
   const deps = { ...ctx, warn };
   const source = await addSealCheckIfGenesisConfigured(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
   const evidence = await confirmLastBlockWithValidators(entries, source, ctx.signal);
-  const { manifest, records } = await importFilesAndSealHistory(ctx, {
+  const { manifest, records } = await storeImportedHistory(ctx, {
     node,
     vault,
     source,
@@ -90,13 +90,13 @@ interface ConfirmedHistory {
   readonly node: EthereumNode;
   readonly vault: Vault;
   readonly source: ChainSource;
-  readonly evidence: Evidence;
-  readonly entries: readonly HistoryEntry[];
+  readonly evidence: EndEvidence;
+  readonly entries: readonly KaleidoHistoryEntry[];
   readonly folder: string;
 }
 
 /** Verifies and stores the files while holding the lease of a new slot, then seals them as the first manifest. */
-async function importFilesAndSealHistory(
+async function storeImportedHistory(
   ctx: Context,
   { node, vault, source, evidence, entries, folder }: ConfirmedHistory,
 ): Promise<Pick<ImportedHistory, 'manifest' | 'records'>> {
@@ -142,10 +142,10 @@ async function importFilesAndSealHistory(
 
 /** Asks the validators to confirm the last block, because an imported history has no record of earlier agreement. */
 async function confirmLastBlockWithValidators(
-  entries: readonly HistoryEntry[],
+  entries: readonly KaleidoHistoryEntry[],
   source: ChainSource,
   signal: AbortSignal,
-): Promise<Evidence> {
+): Promise<EndEvidence> {
   const last = entries.at(-1)?.end_block;
   if (last === undefined) throw new RangeError('a history without files');
   const evidence = await source.agree(last.block, last.block, signal);

@@ -20,7 +20,7 @@ import type { OutputsOf } from '../../../core/step.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
 import { createGivenUpError } from './errors.ts';
 import type { RuntimeEvent } from './local-step.ts';
-import { createLocalWorkflowRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep, type WorkflowOptions } from './runtime.ts';
 
 /** The ports that the steps of a backup need. */
 export interface BackupPorts extends SealManifestPorts {
@@ -38,7 +38,7 @@ export interface BackupState
 
 export interface BackupRuntime {
   /** Rejects with the error that ended the run, after all of its steps have stopped. */
-  backup(run: Run, options: RunOptions): Promise<BackupState>;
+  backup(run: Run, options: WorkflowOptions): Promise<BackupState>;
 }
 
 /** Runs the backup workflow in this process. `definition`: the file that the build writes. */

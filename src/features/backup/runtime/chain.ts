@@ -13,13 +13,13 @@ import { run as runSealChain, type SealChainPorts } from '../../../../lambdas/se
 import { type ChainRun, NodeUnavailable } from '../../../core/chain/chain.ts';
 import type { OutputOf, OutputsOf } from '../../../core/step.ts';
 import type { RuntimeEvent } from './local-step.ts';
-import { createLocalWorkflowRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
+import { createLocalWorkflowRuntime, defineLocalStep, type WorkflowOptions } from './runtime.ts';
 
 /** The ports that the steps of a chain's run need. */
 export type ChainRuntimePorts = Omit<SealChainPorts & ExportPorts & PlanRangesPorts, 'signal'>;
 
 /** The final state of a run. If `sealChain` is absent, another run holds the slot: see `claimChainSlot`. */
-export interface ChainState
+export interface ChainWorkflowState
   extends OutputsOf<typeof claimChainSlot>,
     Partial<OutputsOf<typeof agreeEnd | typeof planRanges | typeof sealChain>> {
   readonly run: ChainRun;
@@ -46,13 +46,13 @@ export function createChainRuntime(
   definition: unknown,
   ports: ChainRuntimePorts,
   onProgress: (progress: ChainProgress) => void = () => {},
-): (run: ChainRun, options: RunOptions) => Promise<ChainState> {
+): (run: ChainRun, options: WorkflowOptions) => Promise<ChainWorkflowState> {
   const onEvent = (event: RuntimeEvent) => {
     const progress = toChainProgress(event);
     if (progress !== undefined) onProgress(progress);
   };
   const workflow = createLocalWorkflowRuntime({ definition, steps: createChainSteps(ports), onEvent });
-  return async (run, options) => (await workflow.run({ run }, options)) as ChainState;
+  return async (run, options) => (await workflow.run({ run }, options)) as ChainWorkflowState;
 }
 
 /** Returns the steps, keyed by their task names in the definition. */

@@ -1,4 +1,4 @@
-import type { State, States } from '../../../core/allowed-asl.ts';
+import type { AslState, States } from '../../../core/allowed-asl.ts';
 
 /** The input of a state's handler: the whole state, and the handler's own part. */
 export interface HandlerInput {
@@ -7,7 +7,7 @@ export interface HandlerInput {
   readonly own: unknown;
 }
 
-export type Handler = (input: HandlerInput) => Promise<unknown>;
+export type TaskHandler = (input: HandlerInput) => Promise<unknown>;
 
 /** The longest delay of Node's timers. Used so that the engine's own timeout never fires. */
 const MAX_TIMER_SECONDS = 2_147_483;
@@ -25,7 +25,7 @@ export function toEngineStates(states: States): Record<string, object> {
   return Object.fromEntries(Object.entries(states).map(([name, state]) => [name, toEngineState(state)]));
 }
 
-function toEngineState(state: State): object {
+function toEngineState(state: AslState): object {
   switch (state.Type) {
     case 'Task':
       return toEngineTask(state, { own: state.Parameters }, state.ResultPath, state.Retry);
@@ -39,7 +39,7 @@ function toEngineState(state: State): object {
 }
 
 function toEngineTask(
-  { Next, End, ...state }: Extract<State, { Type: 'Task' | 'Map' | 'Wait' }>,
+  { Next, End, ...state }: Extract<AslState, { Type: 'Task' | 'Map' | 'Wait' }>,
   handlerParameters: object,
   ResultPath: string | null,
   Retry?: object,
@@ -57,7 +57,7 @@ function toEngineTask(
 }
 
 /** The state machine for one item of a Map: the Map's selector makes its input, then the Map's own states follow. */
-export function buildMapItemStateMachine({ ItemSelector, ItemProcessor }: Extract<State, { Type: 'Map' }>) {
+export function buildMapItemStateMachine({ ItemSelector, ItemProcessor }: Extract<AslState, { Type: 'Map' }>) {
   const select = 'select the item';
   const first = { Type: 'Pass', Parameters: ItemSelector, Next: ItemProcessor.StartAt };
   return { StartAt: select, States: { [select]: first, ...toEngineStates(ItemProcessor.States) } };

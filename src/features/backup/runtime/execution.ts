@@ -1,5 +1,5 @@
 import { ExecutionError, StateMachine, type StateMachineDefinition } from 'aws-local-stepfunctions';
-import { type AllowedMachine, findReachableStates, type State, type States } from '../../../core/allowed-asl.ts';
+import { type AllowedMachine, type AslState, findReachableStates, type States } from '../../../core/allowed-asl.ts';
 import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
 import { pause, startAbortTimer } from '../../../local/timers.ts';
 import { buildMapItemStateMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
@@ -10,7 +10,7 @@ import type { LocalStep, RuntimeEvent } from './local-step.ts';
 const MAX_STATE_BYTES = 262_144;
 
 /** One run of a workflow. */
-export interface Execution {
+export interface LocalRun {
   readonly id: string;
   readonly steps: Readonly<Record<string, LocalStep>>;
   readonly onEvent: (event: RuntimeEvent) => void;
@@ -18,10 +18,10 @@ export interface Execution {
   readonly originals: Map<string, unknown>;
 }
 
-type TaskState = Extract<State, { Type: 'Task' }>;
-type MapState = Extract<State, { Type: 'Map' }>;
+type TaskState = Extract<AslState, { Type: 'Task' }>;
+type MapState = Extract<AslState, { Type: 'Map' }>;
 
-export async function executeWorkflow(execution: Execution, machine: AllowedMachine, input: object, stop: AbortSignal) {
+export async function executeWorkflow(execution: LocalRun, machine: AllowedMachine, input: object, stop: AbortSignal) {
   const { StartAt, States, TimeoutSeconds } = machine;
   const timeout = startAbortTimer(
     TimeoutSeconds,
@@ -47,7 +47,7 @@ export async function executeWorkflow(execution: Execution, machine: AllowedMach
 
 /** Runs a state machine of the engine. Rejects with the original error, without the engine's wrapper. */
 async function runMachine(
-  execution: Execution,
+  execution: LocalRun,
   engineDefinition: object,
   states: States,
   input: unknown,
@@ -67,7 +67,7 @@ async function runMachine(
   }
 }
 
-function createEngineStateHandlers(execution: Execution, states: States, signal: AbortSignal) {
+function createEngineStateHandlers(execution: LocalRun, states: States, signal: AbortSignal) {
   const caught = Object.values(states).flatMap((state) => ('Catch' in state ? (state.Catch ?? []) : []));
   const cleanupStates = findReachableStates(
     states,
@@ -93,7 +93,7 @@ function createEngineStateHandlers(execution: Execution, states: States, signal:
   ) as Record<string, (handlerInput: unknown) => Promise<never>>;
 }
 
-async function withErrorsWrappedForEngine(execution: Execution, runTask: () => Promise<unknown>): Promise<unknown> {
+async function withErrorsWrappedForEngine(execution: LocalRun, runTask: () => Promise<unknown>): Promise<unknown> {
   try {
     return await runTask();
   } catch (error) {
@@ -106,9 +106,9 @@ async function withErrorsWrappedForEngine(execution: Execution, runTask: () => P
 }
 
 async function runTaskMapOrWaitState(
-  execution: Execution,
+  execution: LocalRun,
   name: string,
-  state: State,
+  state: AslState,
   handlerInput: HandlerInput,
   signal: AbortSignal,
 ) {
@@ -121,7 +121,7 @@ async function runTaskMapOrWaitState(
 }
 
 async function runTaskStepWithTimeout(
-  execution: Execution,
+  execution: LocalRun,
   name: string,
   state: TaskState,
   rawInput: unknown,
@@ -153,7 +153,7 @@ async function runTaskStepWithTimeout(
 
 /** Runs all items, `MaxConcurrency` at a time. After a failure, starts no more, and aborts and awaits the others. */
 async function runMapItemsConcurrently(
-  execution: Execution,
+  execution: LocalRun,
   state: MapState,
   { state: input, own }: HandlerInput,
   stop: AbortSignal,
@@ -195,7 +195,7 @@ async function runMapItemsConcurrently(
 export const getStepName = ({ Resource }: TaskState): string => Resource.replace(/^\$\{(\w+)\}$/, '$1');
 
 /** Returns the error that a step threw, given the error that the engine reports for it. */
-function unwrapEngineError(error: unknown, { originals }: Execution): unknown {
+function unwrapEngineError(error: unknown, { originals }: LocalRun): unknown {
   if (error instanceof TaskError) return error.original;
   return error instanceof Error && originals.has(error.message) ? originals.get(error.message) : error;
 }

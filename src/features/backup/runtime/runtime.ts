@@ -18,7 +18,7 @@ export interface RuntimeProps {
   readonly onEvent?: (event: RuntimeEvent) => void;
 }
 
-export interface RunOptions {
+export interface WorkflowOptions {
   /** `$$.Execution.Id`: unique to this run. */
   readonly executionId: string;
   /** Aborts the run: its steps are aborted and awaited. Steps behind a catcher still run. */
@@ -30,7 +30,7 @@ export interface Runtime {
    * Resolves to the final state. Rejects with the original error, after all steps have stopped. An abort reaches the
    * steps at once; the run ends after its steps, or after the current retry delay.
    */
-  run(input: object, options: RunOptions): Promise<unknown>;
+  run(input: object, options: WorkflowOptions): Promise<unknown>;
 }
 
 /** Runs a workflow's definition in this process. Throws `DefinitionRefused` or `StepsDoNotFit`. */

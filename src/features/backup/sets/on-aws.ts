@@ -10,7 +10,7 @@ import { openVault } from '../../shared/vaults.ts';
 import { queryWithFallback } from '../in-progress.ts';
 import { openExecutionsClientForNode } from '../open-executions.ts';
 import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readSealedSetResult } from '../run-backup.ts';
-import { startExecutionAndAwaitOutput } from '../run-execution.ts';
+import { runExecution } from '../run-execution.ts';
 import { findSourceMismatchError, listDeployedSourceAddresses } from '../source-addresses.ts';
 
 /** Seconds between polls of a capture. Equals the value that a deployed node's schedule passes to the workflow. */
@@ -31,7 +31,7 @@ export async function runBackupOnAws(
   const addresses = listDeployedSourceAddresses(ctx.config, node);
   const guard = await readOrWarn(ctx, 'the log of restores', () => buildBackupGuardFromRestoreLog(vault, node.name));
   if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
-  const { execution, output } = await startExecutionAndAwaitOutput(
+  const { execution, output } = await runExecution(
     ctx,
     buildAwsWorkflowRunInput(ctx.config, node, request),
     executions,

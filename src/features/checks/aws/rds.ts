@@ -2,7 +2,7 @@ import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { explainWhyNotCopyable } from '../../../core/snapshots/copies.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
-import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
+import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { AccountCheck } from '../check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
@@ -23,7 +23,7 @@ export const createRdsSnapshotReadinessCheck = (
   id: 'rds',
   title: 'databases in RDS',
   run: async ({ config, nodes }) => {
-    const sources = nodes.flatMap(({ node }) => listRdsSources(node));
+    const sources = nodes.flatMap(({ node }) => listSnapshotSources(node));
     if (sources.length === 0) return [];
     const copied = config.secondVault !== undefined;
     const inspect = await loadSourceInspector(config.aws?.region);

@@ -4,7 +4,7 @@ import type { ViewData } from '../contract.ts';
 import { toProblem } from '../service.ts';
 import { formatVaultCommand, type VaultReader } from '../vault-reader.ts';
 
-export async function readMembers(reader: VaultReader): Promise<ViewData<'members'>> {
+export async function readMembersView(reader: VaultReader): Promise<ViewData<'members'>> {
   const { ctx, configured, vault } = reader;
   const { statuses, unreadable, warnings } = await readMembersOverview(vault);
   const registered = new Set([

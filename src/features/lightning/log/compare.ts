@@ -24,13 +24,13 @@ const listTables = (database: DatabaseSync): Set<string> =>
       .map(({ name }) => String(name)),
   );
 
-export type Row = Record<string, SQLOutputValue>;
+export type SqliteRow = Record<string, SQLOutputValue>;
 
 /** Yields rows in storage order: by rowid, or by primary key if the table has no rowids. */
-export function iterateRows(database: DatabaseSync, table: string): Iterator<Row, undefined> {
+export function iterateRows(database: DatabaseSync, table: string): Iterator<SqliteRow, undefined> {
   const statement = database.prepare(`SELECT * FROM "${table.replaceAll('"', '""')}" NOT INDEXED`);
   statement.setReadBigInts(true);
-  return statement.iterate() as Iterator<Row, undefined>;
+  return statement.iterate() as Iterator<SqliteRow, undefined>;
 }
 
 function haveSameRows(leftRows: Iterator<unknown>, rightRows: Iterator<unknown>): boolean {

@@ -21,12 +21,12 @@ export interface IncomingWrite {
  *   a power cut can undo a commit that a peer has already seen
  * - `gap`: versions in between were never sent
  */
-export type Decision = 'append' | 'beside' | 'repeat' | 'older' | 'gap';
+export type WriteDecision = 'append' | 'beside' | 'repeat' | 'older' | 'gap';
 
 /** The database of a new node has this version before its first write. */
 const EMPTY_LOG_HEAD: LogHead = { version: 0, write: undefined, record: undefined };
 
-export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWrite): Decision {
+export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWrite): WriteDecision {
   const { version, write, record } = newest ?? EMPTY_LOG_HEAD;
   const ahead = getVersionDelta(version, incoming.version);
   if (ahead > 1) return 'gap';

@@ -8,18 +8,18 @@ import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
  * from an empty database.
  */
 export interface LogFiles {
-  readonly snapshot: Snapshot | undefined;
+  readonly snapshot: LogSnapshot | undefined;
   /** The numbers of the logs that follow the snapshot, ascending. */
   readonly logs: readonly number[];
 }
 
-export interface Snapshot {
+export interface LogSnapshot {
   readonly number: number;
   readonly version: number;
 }
 
 export const getLogPath = (folder: string, logNumber: number): string => join(folder, `${logNumber}.log`);
-export const getSnapshotPath = (folder: string, { number, version }: Snapshot): string =>
+export const getSnapshotPath = (folder: string, { number, version }: LogSnapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 
 export function listNewestSnapshotAndLogs(folder: string): LogFiles {

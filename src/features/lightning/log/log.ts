@@ -62,8 +62,8 @@ export class WriteLog {
     const mark = new AcknowledgedMark(folder);
     try {
       for (let number = first; number < last; number += 1)
-        closeSync(loadLogAndTruncateTornWrite(folder, number, { state, acknowledged }).fd);
-      const end = loadLogAndTruncateTornWrite(folder, last, { state, acknowledged, isLast: true });
+        closeSync(recoverLog(folder, number, { state, acknowledged }).fd);
+      const end = recoverLog(folder, last, { state, acknowledged, isLast: true });
       syncFolderSync(folder);
       if (state.newest !== undefined) mark.set(last, end.position, state.newest.version);
       return new WriteLog(folder, journal, state, mark, end);
@@ -170,11 +170,7 @@ interface Recovery {
 }
 
 /** Reads a log into the state, and opens it at its end. */
-function loadLogAndTruncateTornWrite(
-  folder: string,
-  logNumber: number,
-  { state, acknowledged, isLast = false }: Recovery,
-): LogPosition {
+function recoverLog(folder: string, logNumber: number, { state, acknowledged, isLast = false }: Recovery): LogPosition {
   const file = getLogPath(folder, logNumber);
   const fd = openLogOrThrowDamaged(file);
   try {

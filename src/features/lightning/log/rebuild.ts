@@ -91,7 +91,7 @@ export function replayRecords(databaseFile: string, records: Iterable<LogRecord>
       withErrorsAsLogDamaged(() => applyRecord(record));
     }
     withErrorsAsLogDamaged(() => beginOrCommitTransaction(false));
-    const version = checkOpenDatabaseAndReadVersion(database, databaseFile);
+    const version = queryCheckedVersion(database, databaseFile);
     if (newest !== undefined && newest !== version)
       throw new LogDamaged(databaseFile, `it has version ${version} after the write of version ${newest}`);
     return version;
@@ -108,13 +108,13 @@ const isDiskError = (error: unknown): boolean =>
 export function checkIntegrityAndReadVersion(file: string): number {
   const database = new DatabaseSync(file, { readOnly: true });
   try {
-    return checkOpenDatabaseAndReadVersion(database, file);
+    return queryCheckedVersion(database, file);
   } finally {
     database.close();
   }
 }
 
-function checkOpenDatabaseAndReadVersion(database: DatabaseSync, file: string): number {
+function queryCheckedVersion(database: DatabaseSync, file: string): number {
   try {
     const result = database.prepare('PRAGMA integrity_check').get()?.['integrity_check'];
     if (result !== 'ok') throw new Error(String(result));

@@ -47,11 +47,13 @@ function listOtherProcesses(): Process[] {
   });
 }
 
-/** Returns '' on error: a process may exit meanwhile, or belong to another user. */
-function readOrEmpty(read: () => string): string {
+/** Undefined on any error: processes end meanwhile, those of other users are hidden, and only Linux has `/proc`. */
+export function tryReadProc<Result>(read: () => Result): Result | undefined {
   try {
     return read();
   } catch {
-    return '';
+    return undefined;
   }
 }
+
+const readOrEmpty = (read: () => string): string => tryReadProc(read) ?? '';

@@ -3,7 +3,7 @@ import { MAX_FRAME_BYTES } from '../wire.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
 
 /** A request, a notification (without `id`) or a response (without `method`) of JSON-RPC. */
-export interface Message {
+export interface RpcMessage {
   /** The JSON-RPC request id: a string, or a number from old lightningd versions. Absent in notifications. */
   readonly id?: string | number;
   readonly method?: string;
@@ -94,7 +94,7 @@ export function createMessageSplitter(maxBytes: number = MAX_FRAME_BYTES): (chun
   };
 }
 
-export const parseMessage = (message: Buffer): Message => JSON.parse(message.toString()) as Message;
+export const parseMessage = (message: Buffer): RpcMessage => JSON.parse(message.toString()) as RpcMessage;
 
 /** lightningd expects a blank line after each message. */
 export const serializeMessage = (message: Readonly<Record<string, unknown>>): string =>

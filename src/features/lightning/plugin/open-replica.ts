@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { connectReplica } from '../connect.ts';
 import type { NodeReport } from '../ports.ts';
-import type { Connection } from './persistent-connection.ts';
+import type { ReplicaConnection } from './persistent-connection.ts';
 import { createNoReplicaError, readSettings } from './settings.ts';
 import { findSpoolDiskProblem, getSpoolFolder } from './spool.ts';
 import type { SpoolConfig, Spooling, SpoolReplica } from './spooling.ts';
@@ -14,18 +14,18 @@ export async function connectReplicaAndDrainSpool(
   folder: string,
   spooling: Spooling,
   report: NodeReport,
-): Promise<Connection> {
+): Promise<ReplicaConnection> {
   const { replica, node, key, lease } = await readSettings(folder);
   if (replica === undefined) throw createNoReplicaError(folder);
-  return sendReportAndDrainSpool(await connectReplica({ ...replica, node, key, lease }), spooling, report);
+  return synchronizeReplica(await connectReplica({ ...replica, node, key, lease }), spooling, report);
 }
 
 /** Sends the report and drains the spool. Closes the connection if either fails. */
-export async function sendReportAndDrainSpool(
+export async function synchronizeReplica(
   replica: SpoolReplica,
   spooling: Spooling,
   report: NodeReport,
-): Promise<Connection> {
+): Promise<ReplicaConnection> {
   try {
     await replica.report(report);
     return await spooling.drainSpoolAndWrapConnection(replica);

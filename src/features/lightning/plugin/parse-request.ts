@@ -1,7 +1,7 @@
 import { detachChunkBuffer } from '../../../io/chunks.ts';
 import { packStatements } from '../statements.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
-import { BACKSLASH, findClosingQuote, isBlank, isEscaped, type Message, parseMessage, QUOTE } from './messages.ts';
+import { BACKSLASH, findClosingQuote, isBlank, isEscaped, parseMessage, QUOTE, type RpcMessage } from './messages.ts';
 
 /*
  * An upgrade of lightningd can send hundreds of megabytes in one `db_write`. As strings, they would take several times
@@ -15,11 +15,11 @@ const CLOSING_BRACKET = 0x5d;
 const PLACEHOLDER = 'the statements of a large request';
 
 /** Throws where `parseMessage` does. The result may lack the statements. */
-export const parseRequestWithoutStatements = (request: Buffer): Message =>
+export const parseRequestWithoutStatements = (request: Buffer): RpcMessage =>
   parseInSlices(request, () => {}) ?? parseMessage(request);
 
 /** Like `parseMessage`, but a large request's `writes` are a buffer of packed statements, for `freeGrownBytes`. */
-export function parseRequestAndPackStatements(request: Buffer): Message {
+export function parseRequestAndPackStatements(request: Buffer): RpcMessage {
   let packed: GrowingBuffer | undefined;
   /** Where the length of the last statement is. */
   let last = 0;
@@ -37,7 +37,7 @@ export function parseRequestAndPackStatements(request: Buffer): Message {
 }
 
 /** Undefined if the request is small, or if its `params.writes` is not found to be a list of strings. */
-function parseInSlices(request: Buffer, onSlice: (statements: string[]) => void): Message | undefined {
+function parseInSlices(request: Buffer, onSlice: (statements: string[]) => void): RpcMessage | undefined {
   if (request.length <= SLICE_BYTES) return undefined;
   const key = /"writes"\s*:\s*\[/.exec(request.toString('latin1', 0, SLICE_BYTES));
   if (key === null) return undefined;
@@ -62,7 +62,7 @@ function parseInSlices(request: Buffer, onSlice: (statements: string[]) => void)
   parseSlice(at, ']');
   const message = JSON.parse(
     `${request.toString('utf8', 0, first - 1)}"${PLACEHOLDER}"${request.toString('utf8', at + 1)}`,
-  ) as Message;
+  ) as RpcMessage;
   return (message.params as { readonly writes?: unknown } | null | undefined)?.writes === PLACEHOLDER
     ? message
     : undefined;

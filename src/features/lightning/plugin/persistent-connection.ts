@@ -1,14 +1,14 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import type { AnyWrite, NodeReport, Target } from '../ports.ts';
+import type { AnyWrite, NodeReport, WriteTarget } from '../ports.ts';
 
-export interface Connection extends Target {
+export interface ReplicaConnection extends WriteTarget {
   /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
   report(report: NodeReport): Promise<void>;
 }
 
 export interface ConnectionPorts {
-  readonly open: () => Promise<Connection>;
+  readonly open: () => Promise<ReplicaConnection>;
   readonly pause: (ms: number) => Promise<unknown>;
 }
 
@@ -24,8 +24,8 @@ export const isPermanentError = (error: unknown): boolean =>
  */
 export class PersistentConnection {
   readonly #ports: ConnectionPorts;
-  #connection: Connection | undefined;
-  #opening: Promise<Connection> | undefined;
+  #connection: ReplicaConnection | undefined;
+  #opening: Promise<ReplicaConnection> | undefined;
   #isClosed = false;
   #isReconnecting = false;
 
@@ -69,7 +69,7 @@ export class PersistentConnection {
     this.#isReconnecting = false;
   }
 
-  #connectWithAutoReconnect(): Promise<Connection> {
+  #connectWithAutoReconnect(): Promise<ReplicaConnection> {
     this.#opening ??= this.#ports
       .open()
       .then((connection) => {

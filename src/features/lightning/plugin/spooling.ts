@@ -4,7 +4,7 @@ import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { getPackedStatements, type LogRecord, RECORD } from '../log/record.ts';
 import type { AnyWrite, ReplicaStatus } from '../ports.ts';
-import type { Connection } from './persistent-connection.ts';
+import type { ReplicaConnection } from './persistent-connection.ts';
 import { createSpoolMissingError, isRecordedSpoolMissing, readSpoolId, Spool, type SpoolInfo } from './spool.ts';
 
 /** When a node continues without its replica. */
@@ -89,7 +89,7 @@ export class Spooling {
   }
 
   /** Sends the spooled changes to the replica, and agrees with it on whether the node may spool from now on. */
-  async drainSpoolAndWrapConnection(replica: SpoolReplica): Promise<Connection> {
+  async drainSpoolAndWrapConnection(replica: SpoolReplica): Promise<ReplicaConnection> {
     const config = await this.loadConfigAndOpenSpool();
     const status = await replica.status();
     const { inVault } = status;

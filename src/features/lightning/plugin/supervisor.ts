@@ -5,9 +5,9 @@ import { MAX_FRAME_BYTES } from '../wire.ts';
 import { freeGrownBytes } from './growing-buffer.ts';
 import {
   createMessageSplitter,
-  type Message,
   MessageTooLarge,
   parseMessage,
+  type RpcMessage,
   serializeLogMessage,
   serializeMessage,
 } from './messages.ts';
@@ -72,7 +72,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   const { input, output, startWorker, pause, isLastPlugin, maxRequestBytes = MAX_REQUEST_BYTES } = options;
   const finished = Promise.withResolvers<void>();
   /** Requests without an answer, oldest first. lightningd waits for each, so there is one at most. */
-  const pending: { readonly id: Message['id']; readonly request: Buffer }[] = [];
+  const pending: { readonly id: RpcMessage['id']; readonly request: Buffer }[] = [];
   let worker: Worker | undefined;
   let isFinished = false;
   /** How many workers in a row have exited without answering. */

@@ -2,16 +2,16 @@ import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { AnyWrite, NodeReport } from '../ports.ts';
 import {
-  type Connection,
   type ConnectionPorts,
   isPermanentError,
   PersistentConnection,
+  type ReplicaConnection,
 } from './persistent-connection.ts';
 import type { Spooling } from './spooling.ts';
 
 export interface WriteForwarderPorts extends Pick<ConnectionPorts, 'pause'> {
   /** Connects to the replica, and sends the report before anything else. */
-  readonly open: (report: NodeReport) => Promise<Connection>;
+  readonly open: (report: NodeReport) => Promise<ReplicaConnection>;
   /** Reads the node id from the database. Called only while lightningd waits for a response, to avoid its lock. */
   readonly readNodeId?: () => string | undefined;
   /** Buffers writes locally while the replica is unreachable; shared with `open`. If absent, the node waits instead. */

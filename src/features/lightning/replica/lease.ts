@@ -6,7 +6,7 @@ import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
  * The fencing number that a plugin needs in order to write. A restore raises it, so that the restored node can write
  * and the old one cannot.
  */
-export class Lease {
+export class WriterLease {
   readonly #file: string;
   #number: number;
 

@@ -18,7 +18,7 @@ import { RebuildFailed } from './errors.ts';
 import { FileFlag } from './file-flag.ts';
 import { readVaultVersion } from './in-vault.ts';
 import { LastChange } from './last-change.ts';
-import { Lease } from './lease.ts';
+import { WriterLease } from './lease.ts';
 import { LogMaintenance, type MaintenanceOptions } from './maintenance.ts';
 import { clearReachedVersion, readReachedVersionIfAhead, recordReachedVersionIfAhead } from './newer-version.ts';
 import { assertSameNode, readStoredNodeId } from './owner.ts';
@@ -31,7 +31,7 @@ export class ReplicatedNode {
   readonly maintenance: LogMaintenance;
   readonly #folder: string;
   readonly #journal: WriteJournal;
-  readonly #lease: Lease;
+  readonly #lease: WriterLease;
   /** Set if the node may continue without this replica. A restore then needs the spool whose id this holds. */
   readonly #spoolMark: FileFlag;
   /** Set if the node has stopped at the newest version. */
@@ -49,7 +49,7 @@ export class ReplicatedNode {
     this.name = name;
     this.#folder = folder;
     this.#journal = journal;
-    this.#lease = new Lease(folder);
+    this.#lease = new WriterLease(folder);
     this.#spoolMark = new FileFlag(folder, 'may-spool');
     this.#stopMark = new FileFlag(folder, 'stopped');
     this.#warn = (line) => options.warn(line);

@@ -10,7 +10,7 @@ import type { MaintenanceOptions } from './maintenance.ts';
 import { ReplicatedNode } from './node.ts';
 import { createReferencePluginServer } from './reference.ts';
 import { lockFolderWithSocket } from './replica-folder.ts';
-import { Session } from './session.ts';
+import { WriterSession } from './session.ts';
 import { Writers } from './writers.ts';
 
 export interface ReplicaServerOptions extends MaintenanceOptions {
@@ -75,7 +75,7 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
     } as const;
     const server = createServer(
       { ...tls, minVersion: 'TLSv1.3' },
-      (socket) => new Session(socket, { authorizeNode, writers }),
+      (socket) => new WriterSession(socket, { authorizeNode, writers }),
     );
     servers.push(await startListening(server, port, host));
     for (const [name, node] of replicatedNodes) {

@@ -26,7 +26,7 @@ export interface SessionPorts {
 }
 
 /** One connection: answers its frames in order. */
-export class Session implements Writer {
+export class WriterSession implements Writer {
   readonly #socket: TLSSocket;
   readonly #ports: SessionPorts;
   readonly #frames = new FrameDecoder(() => (this.#node === undefined ? MAX_HANDSHAKE_FRAME_BYTES : MAX_FRAME_BYTES));

@@ -20,7 +20,7 @@ export interface RestoreSource {
   newest(): Promise<number | undefined>;
 }
 
-export interface RestoreOptions {
+export interface LightningRestoreOptions {
   /** Connects to the replica. Without a lease the connection is read-only. */
   readonly connect: (
     lease?: number,
@@ -58,7 +58,7 @@ export async function restoreNewestDatabase({
   to,
   spools = join(dirname(to), SPOOLS_FOLDER),
   saveLease,
-}: RestoreOptions): Promise<Restored | Exclude<RestoreDecision, { kind: 'newest' }>> {
+}: LightningRestoreOptions): Promise<Restored | Exclude<RestoreDecision, { kind: 'newest' }>> {
   await assertNoDatabaseFiles(to);
   const replica = lost.includes('replica') ? undefined : await connect().catch(toUnavailableOrRethrow);
   try {

@@ -1,13 +1,14 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import type { CommandContext } from '../../../io/process/command.ts';
 import { getLastOptionValue, type LightningdConfig, type LightningdOption } from '../plugin/lightningd-config.ts';
-import { type PluginStart, startPluginAndFindProblem } from './probe.ts';
+import { probePlugin } from './probe.ts';
 
 const isLedgerholdPlugin = ({ value }: LightningdOption): boolean =>
   /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
 
 /** Lists why lightningd, started with this config and environment, would not replicate its database. */
-export async function listConfigProblems(config: LightningdConfig, env: PluginStart['env']): Promise<string[]> {
+export async function listConfigProblems(config: LightningdConfig, env: CommandContext['env']): Promise<string[]> {
   return [...(await findPluginProblems(config, env)), ...listPostgresWalletProblems(config.options)];
 }
 
@@ -17,17 +18,17 @@ const describeOptionSource = ({ location }: LightningdOption): string => locatio
  * Whether the `clear-plugins` option at this index may remove our plugin: it removes all plugins listed before it.
  * lightningd versions differ in whether they read the command line before the config files.
  */
-function mayClearPluginsOptionRemoveLedgerhold(
-  options: readonly LightningdOption[],
-  clearPluginsIndex: number,
-): boolean {
+function mayClearOurPlugin(options: readonly LightningdOption[], clearPluginsIndex: number): boolean {
   const isGiven = options[clearPluginsIndex]?.location === undefined;
   const isAddedAfterClearPlugins = ({ name, location }: LightningdOption, optionIndex: number) =>
     name === 'important-plugin' && optionIndex > clearPluginsIndex && (location === undefined) === isGiven;
   return !options.some((option, own) => isLedgerholdPlugin(option) && isAddedAfterClearPlugins(option, own));
 }
 
-async function findPluginProblems({ options, folder }: LightningdConfig, env: PluginStart['env']): Promise<string[]> {
+async function findPluginProblems(
+  { options, folder }: LightningdConfig,
+  env: CommandContext['env'],
+): Promise<string[]> {
   const pluginOptions = options.filter(isLedgerholdPlugin);
   const important = pluginOptions.find(({ name }) => name === 'important-plugin');
   const disabled = pluginOptions.find(({ name }) => name === 'disable-plugin');
@@ -39,9 +40,7 @@ async function findPluginProblems({ options, folder }: LightningdConfig, env: Pl
         ]
       : ['the config has no line `important-plugin=` with the plugin: `ledgerhold lightning setup` prints it'];
   }
-  const cleared = options.find(
-    (option, at) => option.name === 'clear-plugins' && mayClearPluginsOptionRemoveLedgerhold(options, at),
-  );
+  const cleared = options.find((option, at) => option.name === 'clear-plugins' && mayClearOurPlugin(options, at));
   if (cleared !== undefined) {
     return [
       `${describeOptionSource(cleared)} has \`clear-plugins\`, which removes the plugin: write \`important-plugin=\` after it`,
@@ -49,7 +48,7 @@ async function findPluginProblems({ options, folder }: LightningdConfig, env: Pl
   }
   // Before the first `setup` there is no folder to start the plugin in. That problem is reported separately.
   if (!existsSync(folder)) return [];
-  const problem = await startPluginAndFindProblem(resolve(folder, important.value), { cwd: folder, env });
+  const problem = await probePlugin(resolve(folder, important.value), { cwd: folder, env });
   return problem === undefined ? [] : [problem];
 }
 

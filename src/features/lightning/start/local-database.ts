@@ -5,6 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
 import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { tryReadProc } from '../plugin/last-plugin.ts';
 import { DatabaseUnusable } from '../restore/locked-database.ts';
 import type { DatabaseState } from './decide.ts';
 
@@ -69,20 +70,11 @@ export function inspectDatabase(file: string, isThorough: boolean): DatabaseStat
 /** Finds another process that has the file open, such as a lightningd that has not opened its RPC socket yet. */
 export function findProcessUsing(file: string): string | undefined {
   const hasFileOpen = (pid: string) =>
-    tryRead(() => readdirSync(`/proc/${pid}/fd`))?.some(
-      (fd) => tryRead(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === file,
+    tryReadProc(() => readdirSync(`/proc/${pid}/fd`))?.some(
+      (fd) => tryReadProc(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === file,
     );
-  const pids = tryRead(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name));
+  const pids = tryReadProc(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name));
   return pids?.find((pid) => Number(pid) !== process.pid && hasFileOpen(pid) === true);
-}
-
-/** Processes end and close files meanwhile, those of other users are hidden, and only Linux has `/proc`. */
-function tryRead<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -34,7 +34,7 @@ import {
 } from './local-database.ts';
 import { diagnoseNodeRestoredElsewhere } from './restored-elsewhere.ts';
 
-export interface Findings {
+export interface StartupFindings {
   /** Each is a reason not to start lightningd. */
   readonly problems: readonly string[];
   /** The checks that could not be done now, one message each. */
@@ -51,7 +51,7 @@ export interface Repair {
   readonly warnings: readonly string[];
 }
 
-export interface Preparation extends Partial<Findings> {
+export interface Preparation extends Partial<StartupFindings> {
   readonly repair?: Repair;
   /** The node that the database belongs to, if that is known. */
   readonly nodeId?: string | undefined;

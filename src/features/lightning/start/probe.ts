@@ -1,15 +1,10 @@
 import { spawn } from 'node:child_process';
 import { getErrorMessage } from '../../../core/errors.ts';
+import type { CommandContext } from '../../../io/process/command.ts';
 import { createMessageSplitter, serializeMessage } from '../plugin/messages.ts';
 
 /** Matches how long lightningd waits for a plugin's manifest. */
 const TIMEOUT_MS = 60_000;
-
-export interface PluginStart {
-  /** The folder of lightningd's network. */
-  readonly cwd: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-}
 
 interface ManifestReply {
   readonly id?: unknown;
@@ -20,10 +15,10 @@ const PATH_HINT =
   'It runs with the `node` of lightningd’s PATH: `ledgerhold lightning setup` prints the line for systemd';
 
 /**
- * Starts the plugin as lightningd will, and requests its manifest, which needs no connection to the replica. Resolves
- * to the problem, or to undefined if there is none.
+ * Starts the plugin in its network's folder, as lightningd will, and requests its manifest, which needs no replica.
+ * Resolves to the problem, or to undefined if there is none.
  */
-export function startPluginAndFindProblem(path: string, { cwd, env }: PluginStart): Promise<string | undefined> {
+export function probePlugin(path: string, { cwd, env }: CommandContext): Promise<string | undefined> {
   const { promise, resolve } = Promise.withResolvers<string | undefined>();
   const child = spawn(path, { cwd, env });
   // The timer of spawn's own `timeout` keeps running if the file cannot be started.

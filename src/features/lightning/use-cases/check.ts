@@ -8,7 +8,7 @@ import { readSettingsIfPresent } from '../plugin/settings.ts';
 import { findSpoolDiskProblem } from '../plugin/spool.ts';
 import { NodeRuns } from '../restore/locked-database.ts';
 import { listConfigProblems } from '../start/config-problems.ts';
-import { type Findings, type Preparation, prepareDatabase, type Repair } from '../start/prepare-database.ts';
+import { type Preparation, prepareDatabase, type Repair, type StartupFindings } from '../start/prepare-database.ts';
 import { loadLightningdConfig, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
 import { compareHsmSecretWithNodeId, formatSecretRecoveryInstruction } from './secret.ts';
 
@@ -19,7 +19,7 @@ export interface StartCheckRequest extends NodeRequest {
   readonly wait?: number;
 }
 
-export interface StartCheck extends Findings {
+export interface StartCheck extends StartupFindings {
   readonly status: 'GUARDED' | 'UNGUARDED';
   /** The node's network folder. */
   readonly folder: string;
@@ -72,7 +72,7 @@ function listSpoolDiskProblems(config: LightningdConfig): string[] {
   return problem === undefined ? [] : [`${problem}. ${step}`];
 }
 
-function checkHsmSecretMatchesNode(config: LightningdConfig, nodeId: string | undefined): Findings {
+function checkHsmSecretMatchesNode(config: LightningdConfig, nodeId: string | undefined): StartupFindings {
   // Without a node id the database is new, so any `hsm_secret` fits, and lightningd creates a missing one.
   if (nodeId === undefined) return { problems: [], open: [] };
   const secret = compareHsmSecretWithNodeId(config, nodeId);

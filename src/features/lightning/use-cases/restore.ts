@@ -23,7 +23,7 @@ export interface DatabaseRestoreRequest extends NodeRequest {
   readonly spool?: string;
 }
 
-export interface RestoredDatabase extends Omit<Restored, 'kind'> {
+export interface RestoredState extends Omit<Restored, 'kind'> {
   readonly status: 'RESTORED';
   readonly node: string;
   readonly nodeId: string | null;
@@ -34,7 +34,7 @@ export interface RestoredDatabase extends Omit<Restored, 'kind'> {
 }
 
 export type DatabaseRestore =
-  | RestoredDatabase
+  | RestoredState
   /** The newest state is lost, so the channels can only be closed. */
   | { readonly status: 'CLOSE_ONLY'; readonly why: string; readonly directions: readonly string[] }
   /** These sources are unreachable, and may have a newer state. */
@@ -92,7 +92,7 @@ async function openVaultSource(ctx: BaseContext, url: string, { settings }: Loca
   return { place: 'vault', newest: readNewestVaultVersion };
 }
 
-function toRestoredDatabase(local: LocalNode, restored: Restored, lightningdArgs: readonly string[]): RestoredDatabase {
+function toRestoredDatabase(local: LocalNode, restored: Restored, lightningdArgs: readonly string[]): RestoredState {
   const { version, size, sha256, lease, isStopped } = restored;
   const nodeId = tryReadVersionAndNodeId(local.database)?.nodeId;
   return {

@@ -34,10 +34,7 @@ export interface PluginSetup {
 }
 
 /** Writes the plugin's settings. Generates the node's key the first time, and keeps it afterwards. */
-export async function writePluginSettingsAndListSteps(
-  ctx: BaseContext,
-  request: PluginSetupRequest,
-): Promise<PluginSetup> {
+export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest): Promise<PluginSetup> {
   const { folder, file: configFile } = await loadLightningdConfig(ctx, request.args);
   // The mode that lightningd gives the folder at its first start.
   await mkdir(folder, { recursive: true, mode: 0o700 });

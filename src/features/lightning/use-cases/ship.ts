@@ -9,8 +9,8 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../shared/vaults.ts';
 import { readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { readReachedVersionIfAhead } from '../replica/newer-version.ts';
-import type { Link } from '../vault/entry.ts';
-import { shipWritesAndVerifyVault } from '../vault/maintain.ts';
+import type { EntryLink } from '../vault/entry.ts';
+import { maintainVault } from '../vault/maintain.ts';
 import { findShippingResumePoint } from '../vault/resume.ts';
 
 const HOUR_MS = 3_600_000;
@@ -78,12 +78,9 @@ export async function shipToVault(
     warn,
     signal,
   };
-  for (let newest: Link | undefined; ; ) {
+  for (let newest: EntryLink | undefined; ; ) {
     try {
-      newest = await shipWritesAndVerifyVault(
-        maintenance,
-        newest ?? (await findShippingResumePoint(maintenance, signedBy)),
-      );
+      newest = await maintainVault(maintenance, newest ?? (await findShippingResumePoint(maintenance, signedBy)));
       if (once === true)
         return findNotRestorableResultIfBehind(node, maintenance.folder) ?? toShippedResult(node, vault.url, newest);
     } catch (error) {
@@ -103,7 +100,7 @@ function findNotRestorableResultIfBehind(node: string, folder: string): ShipResu
   return newerVersion === undefined ? undefined : { status: 'NOT_RESTORABLE', node, version, newerVersion };
 }
 
-function toShippedResult(node: string, vault: string, newestEntry: Link | undefined): ShipResult {
+function toShippedResult(node: string, vault: string, newestEntry: EntryLink | undefined): ShipResult {
   const { n: entries = 0, version = null } = newestEntry?.header ?? {};
   return { status: 'SHIPPED', node, vault, entries, version };
 }

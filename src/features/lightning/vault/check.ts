@@ -1,5 +1,5 @@
 import type { VaultCheck } from '../ports.ts';
-import { EntryDamaged, type Link } from './entry.ts';
+import { EntryDamaged, type EntryLink } from './entry.ts';
 import { type LogLocation, readVerifiedEntry } from './log.ts';
 
 /** Each check re-reads a share of the older entries, so that this many checks cover them all. */
@@ -9,7 +9,7 @@ const MAX_REPORTED_ENTRIES = 10;
 
 export interface EntriesToCheck extends LogLocation {
   /** The vault's newest entry. Only the entries that are needed to rebuild its database state are checked. */
-  readonly newest: Link;
+  readonly newest: EntryLink;
   /** The last check of this vault. */
   readonly before: VaultCheck | undefined;
   readonly now: Date;

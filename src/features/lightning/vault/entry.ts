@@ -41,7 +41,7 @@ export interface Entry {
 }
 
 /** The fields of an entry that are needed to build the next one. */
-export interface Link {
+export interface EntryLink {
   readonly header: Pick<Header, 'n' | 'base' | 'kind' | 'version' | 'replica' | 'key'>;
   readonly sha256: Sha256;
 }

@@ -4,7 +4,14 @@ import type { Vault } from '../../../core/vault.ts';
 import { compressZstdSync, createCompressor, createDecompressor } from '../../../vault/compression.ts';
 import { getLightningKey, getLightningPrefix } from '../../../vault/layout.ts';
 import { findNewestNumber } from '../../../vault/numbered.ts';
-import { decodeAndVerifyEntry, type Entry, EntryDamaged, encodeAndSignEntry, type Header, type Link } from './entry.ts';
+import {
+  decodeAndVerifyEntry,
+  type Entry,
+  EntryDamaged,
+  type EntryLink,
+  encodeAndSignEntry,
+  type Header,
+} from './entry.ts';
 
 /** The largest write, plus headroom. */
 export const MAX_ENTRY_BYTES = 512 * 1024 * 1024;
@@ -58,7 +65,7 @@ export interface NewEntryContent extends Pick<Header, 'kind' | 'version' | 'repl
 /** Builds the compressed, encrypted and signed entry that follows the given entry. */
 export async function buildNextEncryptedEntry(
   { node, signer, encryption, clock }: LogWriter,
-  previousEntry: Link | undefined,
+  previousEntry: EntryLink | undefined,
   { payload, beginsState, ...fields }: NewEntryContent,
 ): Promise<Entry> {
   const n = (previousEntry?.header.n ?? 0) + 1;

@@ -1,6 +1,6 @@
 import type { VaultCheck, VaultDamage } from '../ports.ts';
 import { verifyNewAndSomeOlderEntries } from './check.ts';
-import type { Link } from './entry.ts';
+import type { EntryLink } from './entry.ts';
 import type { LogWriter } from './log.ts';
 import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
 import { uploadNextEntry } from './ship.ts';
@@ -22,10 +22,10 @@ export interface VaultMaintenanceOptions {
  * Ships all acknowledged writes to the vault, and periodically checks the stored entries. If one is damaged or missing,
  * ships the entire state again. Resolves to the newest entry.
  */
-export async function shipWritesAndVerifyVault(
+export async function maintainVault(
   options: VaultMaintenanceOptions,
-  newestShippedEntry: Link | undefined,
-): Promise<Link | undefined> {
+  newestShippedEntry: EntryLink | undefined,
+): Promise<EntryLink | undefined> {
   const end = await shipAllPendingEntries(options, await restartShippingIfDamaged(options, newestShippedEntry));
   assertStreamNotVanished(options.folder, options.writer, end !== undefined);
   if (end === undefined || !isVaultCheckDue(options)) return end;
@@ -44,7 +44,7 @@ export async function shipWritesAndVerifyVault(
   saveVaultCheckResult(folder, found);
   if (!hasUnrepairedDamage(found)) return end;
   warnAboutDamage(found.damage, options);
-  return shipWritesAndVerifyVault(options, end);
+  return maintainVault(options, end);
 }
 
 export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: VaultMaintenanceOptions): void {
@@ -55,8 +55,8 @@ export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: Vaul
 /** If damage was found, starts shipping the entire state again. Resolves to the newest entry. */
 async function restartShippingIfDamaged(
   { folder, writer }: VaultMaintenanceOptions,
-  newestShippedEntry: Link | undefined,
-): Promise<Link | undefined> {
+  newestShippedEntry: EntryLink | undefined,
+): Promise<EntryLink | undefined> {
   const check = readLastVaultCheckResult(folder, writer.vault.url);
   if (!hasUnrepairedDamage(check)) return newestShippedEntry;
   const first = await uploadNextEntry(folder, writer, newestShippedEntry, true);
@@ -66,8 +66,8 @@ async function restartShippingIfDamaged(
 
 async function shipAllPendingEntries(
   options: VaultMaintenanceOptions,
-  newestShippedEntry: Link | undefined,
-): Promise<Link | undefined> {
+  newestShippedEntry: EntryLink | undefined,
+): Promise<EntryLink | undefined> {
   const next = await uploadNextEntry(options.folder, options.writer, newestShippedEntry);
   return next === undefined ? newestShippedEntry : shipAllPendingEntries(options, next);
 }

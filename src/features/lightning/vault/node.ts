@@ -11,9 +11,9 @@ import type { ReplicaStatus } from '../ports.ts';
 import type { MaintenanceOptions } from '../replica/maintenance.ts';
 import { ReplicatedNode } from '../replica/node.ts';
 import { Timings } from '../replica/timings.ts';
-import type { Link } from './entry.ts';
+import type { EntryLink } from './entry.ts';
 import type { LogWriter } from './log.ts';
-import { shipWritesAndVerifyVault, type VaultMaintenanceOptions } from './maintain.ts';
+import { maintainVault, type VaultMaintenanceOptions } from './maintain.ts';
 import { findShippingResumePoint } from './resume.ts';
 import { uploadNextEntry } from './ship.ts';
 import { VaultWrites } from './writes.ts';
@@ -30,7 +30,7 @@ export class VaultNode extends ReplicatedNode {
   readonly #options: VaultMaintenanceOptions;
   readonly #timings = new Timings();
   #writes: Promise<VaultWrites> | undefined;
-  #shipped: Link | undefined;
+  #shipped: EntryLink | undefined;
   readonly #enqueueShipment = pLimit(1);
 
   constructor(name: string, folder: string, journal: WriteJournal, options: VaultNodeOptions) {
@@ -147,7 +147,7 @@ export class VaultNode extends ReplicatedNode {
       // Cleared so that the vault is re-read after an error: an entry may have been stored without a response.
       this.#shipped = undefined;
       const isOurs = newest === undefined || computeKeyFingerprint(newest.header.key) === signedBy;
-      this.#shipped = await shipWritesAndVerifyVault(
+      this.#shipped = await maintainVault(
         this.#options,
         isOurs ? newest : await uploadNextEntry(folder, writer, newest, true),
       );

@@ -20,7 +20,7 @@ import {
 import { downloadLogFiles } from './rebuild.ts';
 import { claimWriteStream, getWritesStreamName } from './writes.ts';
 
-export interface Recovery {
+export interface LogRecoveryOptions {
   /** The node's folder, which has no log yet. */
   readonly folder: string;
   /** Signs with this machine's key. */
@@ -46,7 +46,7 @@ export const VaultBehind = defineError(
  * Starts a node's log on a new machine from the newest state in the vault, and locks the old machine out of adding
  * writes. If it fails before that, the vault is unchanged. Resolves to the version.
  */
-export async function recoverLogAndClaimWriteStream({ folder, writer, decrypt }: Recovery): Promise<number> {
+export async function takeOverLogFromVault({ folder, writer, decrypt }: LogRecoveryOptions): Promise<number> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const to = join(folder, `recovered${UNFINISHED_SUFFIX}`);
   const location = { vault: writer.vault, node: writer.node };

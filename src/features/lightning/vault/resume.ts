@@ -1,7 +1,7 @@
 import { sha256 } from '../../../io/digest.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
 import type { VaultCheck } from '../ports.ts';
-import { decodeAndVerifyHeader, EntryDamaged, type Link } from './entry.ts';
+import { decodeAndVerifyHeader, EntryDamaged, type EntryLink } from './entry.ts';
 import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readVerifiedEntry } from './log.ts';
 import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
 import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
@@ -9,13 +9,13 @@ import { OtherShipper } from './ship.ts';
 import { assertStreamNotVanished } from './used-streams.ts';
 
 /**
- * Finds the newest entry in the vault, where `shipWritesAndVerifyVault` continues. If it is damaged, records that, so that the
+ * Finds the newest entry in the vault, where `maintainVault` continues. If it is damaged, records that, so that the
  * entire state is shipped again. With `expectedSignerFingerprint`, rejects with `OtherShipper` if another key has signed the entry.
  */
 export async function findShippingResumePoint(
   options: VaultMaintenanceOptions,
   expectedSignerFingerprint?: string,
-): Promise<Link | undefined> {
+): Promise<EntryLink | undefined> {
   const { vault, node, signer } = options.writer;
   const location: LogLocation = { vault, node, signedBy: expectedSignerFingerprint };
   const n = await findNewestEntryNumber(location);
@@ -48,7 +48,7 @@ async function isEntryValid(location: LogLocation, entryNumber: number): Promise
 async function findNewestValidHeader(
   { vault, node, signedBy }: LogLocation,
   highestEntryNumber: number,
-): Promise<Link['header'] | undefined> {
+): Promise<EntryLink['header'] | undefined> {
   for (let at = highestEntryNumber; at > 0; at -= 1) {
     const key = getLightningKey(node, at);
     try {

@@ -7,7 +7,7 @@ import { getLogPath, listNewestSnapshotAndLogs } from '../log/files.ts';
 import type { WriteJournal } from '../log/journal.ts';
 import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '../replica/server.ts';
 import { VaultNode, type VaultNodeOptions } from './node.ts';
-import { recoverLogAndClaimWriteStream } from './recover.ts';
+import { takeOverLogFromVault } from './recover.ts';
 
 export interface VaultServerOptions
   extends Omit<ReplicaServerOptions, 'reference' | 'openNode' | keyof VaultNodeOptions>,
@@ -49,7 +49,7 @@ async function openOrRecoverVaultNode(
   const nodeFolder = join(folder, name);
   const isEmpty = createFolderAndCheckEmpty(nodeFolder);
   if (decrypt !== undefined && isEmpty)
-    await recoverLogAndClaimWriteStream({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
+    await takeOverLogFromVault({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
   const node = new VaultNode(name, folder, journal, options);
   try {
     await node.openVaultWriteStream();

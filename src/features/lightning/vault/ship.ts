@@ -8,7 +8,7 @@ import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from '../log/f
 import { decodeRecord, RECORD, RECORD_HEADER_BYTES, readRecordLength } from '../log/record.ts';
 import { writeVaultVersion } from '../replica/in-vault.ts';
 import { readReachedVersionIfAhead, recordReachedVersionIfAhead } from '../replica/newer-version.ts';
-import type { Entry, Link } from './entry.ts';
+import type { Entry, EntryLink } from './entry.ts';
 import { buildNextEncryptedEntry, type LogWriter, type NewEntryContent, putEntryIfAbsent } from './log.ts';
 
 /** Target size of an entry before compression. A single write can be larger. */
@@ -37,7 +37,7 @@ export const OtherShipper = defineError('OtherShipper', 'refused', (node: string
 export async function uploadNextEntry(
   folder: string,
   writer: LogWriter,
-  newestShippedEntry: Link | undefined,
+  newestShippedEntry: EntryLink | undefined,
   restartFromFullState = false,
 ): Promise<Entry | undefined> {
   const vaultVersion = newestShippedEntry?.header.version ?? null;
@@ -73,7 +73,7 @@ const getNewerVersion = (versionA: number | null, versionB: number | null): numb
 /** Builds an empty vault entry with a version that the node reached but the replica lacks, so restores see the gap. */
 function buildNewerVersionMarker(
   folder: string,
-  newestShippedEntry: Link | undefined,
+  newestShippedEntry: EntryLink | undefined,
   replicaVersion: number | undefined,
 ): NewEntryContent | undefined {
   const version = replicaVersion === undefined ? undefined : readReachedVersionIfAhead(folder, replicaVersion);
@@ -86,7 +86,7 @@ function buildNewerVersionMarker(
 
 async function readNextSnapshotOrLogChunk(
   folder: string,
-  newestShippedEntry: Link | undefined,
+  newestShippedEntry: EntryLink | undefined,
   restartFromFullState: boolean,
 ): Promise<NewEntryContent | undefined> {
   const { snapshot } = listNewestSnapshotAndLogs(folder);

@@ -4,21 +4,21 @@ import { MemberId } from '../../../core/members/members.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
-export interface MemberAddress {
+export interface MemberApiAddress {
   /** The URL of the members' API, with its stage. */
   readonly api: string;
   readonly member: string;
 }
 
 /** One member's access to the API. It can call only that member's routes. */
-export interface MemberClient extends MemberAddress, Pick<BaseContext, 'clock' | 'signal' | 'report'> {
+export interface MemberClient extends MemberApiAddress, Pick<BaseContext, 'clock' | 'signal' | 'report'> {
   readonly call: <Id extends MemberRouteId>(id: Id, input?: ApiInput) => Promise<ApiAnswer<Id>>;
 }
 
 /** Makes no call. Rejects with `UsageError`. */
 export async function openMemberClient(
   { clock, signal, report }: BaseContext,
-  { api, member }: MemberAddress,
+  { api, member }: MemberApiAddress,
 ): Promise<MemberClient> {
   const url = parseApiUrl(api);
   if (!MemberId.safeParse(member).success) {

@@ -1,5 +1,5 @@
 import type { Config } from '../../../config/schema.ts';
-import type { Statement } from '../../../core/members/bucket-policy.ts';
+import type { PolicyStatement } from '../../../core/members/bucket-policy.ts';
 import { MemberId } from '../../../core/members/members.ts';
 import {
   buildDeliveryRoleArn,
@@ -41,7 +41,7 @@ export interface MemberPolicy {
   readonly kind: TemplateKind;
   readonly template: readonly string[];
   /** The statement that the policy of an existing KMS key needs. */
-  readonly keyStatement?: Statement;
+  readonly keyStatement?: PolicyStatement;
 }
 
 /**

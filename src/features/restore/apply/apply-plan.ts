@@ -23,14 +23,14 @@ import { assertNotTooOld } from './age.ts';
 import {
   assertNoClients,
   assertOwnership,
-  copyPropertiesAndMarkChecked,
-  type Destination,
   findLastMarkTime,
+  finishStagingDatabase,
   planSwapRenames,
   queryNextStepOrThrow,
   readOmissionsFromMark,
   restoreStagingDatabase,
   type StagingOptions,
+  type TargetDatabase,
   type UsableState,
 } from './destination.ts';
 import { type Destinations, openDestinations } from './destinations.ts';
@@ -41,13 +41,13 @@ import { type JobOptions, runSideBySide } from './jobs.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
 import {
-  assertReadingsMatchCaptureAndInvariants,
+  assertRestoredPositions,
   getAttestedPositions,
   parseReadingOrThrow,
   type RestoredReading,
   type RestoreProtocol,
 } from './reading.ts';
-import { requireValidSetAndGetProtocol } from './valid-set.ts';
+import { requireProtocolOfValidSet } from './valid-set.ts';
 
 export interface ApplyOptions extends VerifySetOptions, ToolOptions, JobOptions {
   /** Decrypts the set's artifacts. Absent if none is encrypted. */
@@ -121,7 +121,7 @@ export async function restoreAndSwapDatabases(plan: RestorePlan, options: ApplyO
     await options.onBegin?.();
     const watch = await watchWriters(destinations.all, options);
     try {
-      await restoreAndCheckStagingDatabases(destinations, set, { ...rest, fencedBy });
+      await prepareStagingDatabases(destinations, set, { ...rest, fencedBy });
       const applied = await swapInRestoredDatabases(destinations, { ...rest, fencedBy }, watch);
       await watch.poll();
       return applied;
@@ -133,8 +133,8 @@ export async function restoreAndSwapDatabases(plan: RestorePlan, options: ApplyO
   }
 }
 
-async function listUnfinishedTargets({ all }: Destinations): Promise<[Destination, UsableState][]> {
-  const states: [Destination, UsableState][] = [];
+async function listUnfinishedTargets({ all }: Destinations): Promise<[TargetDatabase, UsableState][]> {
+  const states: [TargetDatabase, UsableState][] = [];
   for (const destination of all) states.push([destination, await queryNextStepOrThrow(destination)]);
   return states.filter(([, { next }]) => next !== 'nothing');
 }
@@ -148,7 +148,7 @@ export async function verifyPlannedSet(
 ): Promise<VerifiedSet & { protocol: RestoreProtocol }> {
   const set = await verifySetStructureAndLoad(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
-  const protocol = requireValidSetAndGetProtocol(set, acceptsUnproven(plan));
+  const protocol = requireProtocolOfValidSet(set, acceptsUnproven(plan));
   for (const { component, artifact } of plan.components) {
     const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
     if (!isDeepStrictEqual(cited, artifact)) throw new PlanOutdated(`${component} of ${plan.set} has changed`);
@@ -183,21 +183,21 @@ async function readSealTime(vault: Vault, node: string, seq: number): Promise<st
 }
 
 /** Restores and checks the databases that are missing. Does not touch the databases in use. */
-async function restoreAndCheckStagingDatabases(
+async function prepareStagingDatabases(
   destinations: Destinations,
   set: VerifiedSet & { protocol: RestoreProtocol },
   options: FencedOptions,
 ): Promise<void> {
   const readings = new Map(options.readings);
   await runSideBySide(destinations.all, options, async (destination, jobLimit, signal) => {
-    const reading = await restoreAndReadPosition(destination, set, { ...options, jobLimit, signal });
+    const reading = await prepareStagingDatabase(destination, set, { ...options, jobLimit, signal });
     readings.set(destination.component.component, reading);
   });
   const restored = destinations.plan.components.map(({ component, role }): RestoredReading => {
     const captured = getAttestedPositions(set.proof.receipts.get(component)?.end?.value);
     return { component, role, ...captured, reading: readings.get(component) ?? captured.attested };
   });
-  assertReadingsMatchCaptureAndInvariants(
+  assertRestoredPositions(
     destinations.plan.set,
     [...restored, ...listReadingsOfOmittedComponents(destinations.plan, set)],
     set.protocol,
@@ -207,7 +207,7 @@ async function restoreAndCheckStagingDatabases(
     const { next, names } = await queryNextStepOrThrow(destination);
     // Skips databases that an earlier run has finished: only those restored just now still need finalizing.
     if (next !== 'restore') continue;
-    await copyPropertiesAndMarkChecked(destination, names, options);
+    await finishStagingDatabase(destination, names, options);
     options.onStep?.({ kind: 'checked', component: destination.component.component });
   }
 }
@@ -225,8 +225,8 @@ const listReadingsOfOmittedComponents = (
     });
 
 /** Restores a database into its staging database, unless an earlier attempt has, and reads its ledger position. */
-async function restoreAndReadPosition(
-  destination: Destination,
+async function prepareStagingDatabase(
+  destination: TargetDatabase,
   { proof, protocol }: VerifiedSet & { protocol: RestoreProtocol },
   options: FencedOptions & Pick<StagingOptions, 'jobLimit'>,
 ): Promise<Reading> {
@@ -261,7 +261,7 @@ async function swapInRestoredDatabases(
     options.signal?.throwIfAborted();
     await watch?.assertNoWriters(onServer);
     const renamings: Renaming[] = [];
-    const earlier: Destination[] = [];
+    const earlier: TargetDatabase[] = [];
     for (const destination of onServer) {
       const state = await queryNextStepOrThrow(destination);
       const { component } = destination.component;
@@ -281,7 +281,7 @@ async function swapInRestoredDatabases(
 
 /** Finishes a swapped database. Reads the result from the server, so that a repeated run reports the same as the first. */
 async function finishRestore(
-  destination: Destination,
+  destination: TargetDatabase,
   wasSwappedByEarlierRun: boolean,
   options: ApplyOptions,
 ): Promise<RestoredDatabase> {

@@ -32,7 +32,7 @@ export type DatabaseTarget = Extract<Target, { kind: 'database' }>;
 type Component = RestorePlan['components'][number];
 
 /** A database that a plan restores, and its server. */
-export interface Destination {
+export interface TargetDatabase {
   readonly plan: RestorePlan;
   readonly component: Component;
   readonly target: DatabaseTarget;
@@ -49,7 +49,7 @@ export async function queryNextRestoreStep({
   server,
   source,
   tools,
-}: Destination): Promise<TargetState> {
+}: TargetDatabase): Promise<TargetState> {
   const databases = await server.listDatabases();
   const used = new Set<string>();
   for (;;) {
@@ -64,7 +64,7 @@ export async function queryNextRestoreStep({
 export type UsableState = Exclude<TargetState, { next: 'stop' }>;
 
 /** Like `queryNextRestoreStep`, but rejects with `DatabaseNameTaken` if no name is free. */
-export async function queryNextStepOrThrow(destination: Destination): Promise<UsableState> {
+export async function queryNextStepOrThrow(destination: TargetDatabase): Promise<UsableState> {
   const state = await queryNextRestoreStep(destination);
   if (state.next === 'stop') throw new DatabaseNameTaken(state.taken, state.why);
   return state;
@@ -75,7 +75,7 @@ export async function queryNextStepOrThrow(destination: Destination): Promise<Us
  * connections can be ignored, because a rename waits until they have closed.
  */
 export async function assertNoClients(
-  { server }: Destination,
+  { server }: TargetDatabase,
   { database, beside }: TargetNames,
   ignoreOwn = false,
 ): Promise<void> {
@@ -86,7 +86,7 @@ export async function assertNoClients(
 }
 
 /** Rejects with `NotTheOwner` if this user may not rename the database to replace. */
-export async function assertOwnership({ target, server }: Destination): Promise<void> {
+export async function assertOwnership({ target, server }: TargetDatabase): Promise<void> {
   const ownership = await server.queryOwnership(target.database);
   if (ownership === undefined || ownership.asOwner) return;
   throw new NotTheOwner(target.database, ownership);
@@ -104,7 +104,7 @@ export interface StagingOptions extends RestoreOptions, MarkOptions {
 
 /** Restores into the staging database, with the old database's owner. Replaces the result of an interrupted attempt. */
 export async function restoreStagingDatabase(
-  destination: Destination,
+  destination: TargetDatabase,
   { beside: found, names: { database, beside } }: Extract<TargetState, { next: 'restore' }>,
   dump: AsyncIterable<Uint8Array>,
   options: StagingOptions,
@@ -130,7 +130,7 @@ export async function restoreStagingDatabase(
 
 /** Reports the dump's database comment as lost if no old database exists: the restore's status then overwrites it. */
 async function listCommentOmissionIfOverwritten(
-  { server, target }: Destination,
+  { server, target }: TargetDatabase,
   { database }: OpenedDump,
 ): Promise<LeftOut[]> {
   if (database?.comment === undefined || (await server.queryOwnership(target.database)) !== undefined) return [];
@@ -141,8 +141,8 @@ async function listCommentOmissionIfOverwritten(
 }
 
 /** Copies the old database's permissions and settings to the restored one, and marks it as checked. */
-export async function copyPropertiesAndMarkChecked(
-  destination: Destination,
+export async function finishStagingDatabase(
+  destination: TargetDatabase,
   { database, beside }: TargetNames,
   options: MarkOptions,
 ) {
@@ -156,7 +156,7 @@ export async function copyPropertiesAndMarkChecked(
  * Rejects with `TargetInUse`.
  */
 export async function planSwapRenames(
-  destination: Destination,
+  destination: TargetDatabase,
   { names }: Extract<TargetState, { next: 'switch' }>,
   options: MarkOptions,
 ): Promise<Renaming[]> {
@@ -181,7 +181,7 @@ export async function planSwapRenames(
 
 /** The renamings that undo a restore. The restored database is kept, because the node may have written to it. */
 export async function planUndoRenames(
-  destination: Destination,
+  destination: TargetDatabase,
   { old, names: { database, beside, keptAs } }: Extract<TargetState, { next: 'nothing' }>,
   options: MarkOptions,
 ): Promise<Renaming[]> {
@@ -194,7 +194,7 @@ export async function planUndoRenames(
 
 /** What a restore has left out, from the mark in a database's comment. */
 export async function readOmissionsFromMark(
-  { server }: Destination,
+  { server }: TargetDatabase,
   markedDatabase: string,
 ): Promise<readonly LeftOut[]> {
   const found = (await server.listDatabases()).find(({ name }) => name === markedDatabase);
@@ -203,7 +203,7 @@ export async function readOmissionsFromMark(
 
 /** When this plan last recorded one of these states in a database comment of the target. ISO 8601, UTC. */
 export async function findLastMarkTime(
-  { plan, component, server }: Destination,
+  { plan, component, server }: TargetDatabase,
   states: readonly RestoreMark['state'][],
 ): Promise<string | undefined> {
   const marks = (await server.listDatabases()).flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
@@ -218,7 +218,7 @@ export async function findLastMarkTime(
 
 /** The comment that records on a database how far its restore has come. */
 export function formatMark(
-  { plan, component }: Pick<Destination, 'plan' | 'component'>,
+  { plan, component }: Pick<TargetDatabase, 'plan' | 'component'>,
   state: RestoreMark['state'],
   { clock, fencedBy }: MarkOptions,
   { leftOut = [], ...of }: Partial<Pick<RestoreMark, 'by' | 'was'>> & { readonly leftOut?: readonly LeftOut[] } = {},

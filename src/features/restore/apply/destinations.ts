@@ -2,15 +2,15 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { type Destination, queryNextRestoreStep } from './destination.ts';
+import { queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 import { PlanOutdated, RestoreRunning } from './errors.ts';
 
 /** The databases of a plan, with a connection to each of their servers. */
 export interface Destinations {
   readonly plan: RestorePlan;
   /** In the plan's order. */
-  readonly all: readonly Destination[];
-  groupByServer(): ReadonlyMap<DatabaseServer, readonly Destination[]>;
+  readonly all: readonly TargetDatabase[];
+  groupByServer(): ReadonlyMap<DatabaseServer, readonly TargetDatabase[]>;
   /** Locks out other restores of the node, and ends the statements that a killed one has left. Rejects with `RestoreRunning`. */
   lock(): Promise<void>;
   close(): Promise<void>;
@@ -25,7 +25,7 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
   const servers = new Map<string, DatabaseServer>();
   const close = async () => void (await Promise.all([...servers.values()].map((server) => server.close())));
   try {
-    const all: Destination[] = [];
+    const all: TargetDatabase[] = [];
     for (const component of plan.components) {
       const { target } = component;
       if (target.kind !== 'database') continue;

@@ -1,14 +1,14 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import { parseRestoreMark } from '../../../core/restore/state.ts';
 import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../io/postgres/restore.ts';
-import type { Destination } from './destination.ts';
+import type { TargetDatabase } from './destination.ts';
 
 /**
  * Some extensions, such as pg_cron, can be created only under the database's real name. So after the swap, tries once
  * more what was left out with them. `marked` is the database whose comment lists that. After a failure the list stays.
  */
 export async function retryRefusedExtensions(
-  { component, target, source, server }: Destination,
+  { component, target, source, server }: TargetDatabase,
   marked: string,
   openDump: () => AsyncIterable<Uint8Array>,
   options: RestoreOptions,

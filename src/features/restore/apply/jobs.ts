@@ -1,6 +1,6 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { chooseJobs } from '../../../io/postgres/servers/capacity.ts';
-import type { Destination } from './destination.ts';
+import type { TargetDatabase } from './destination.ts';
 
 export interface JobOptions {
   /** How many statements run at once on each server. Default: by the number of cores. */
@@ -15,11 +15,11 @@ export interface JobOptions {
  * and is thrown when all have stopped.
  */
 export async function runSideBySide(
-  destinations: readonly Destination[],
+  destinations: readonly TargetDatabase[],
   options: JobOptions,
-  work: (destination: Destination, jobLimit: LimitFunction, signal: AbortSignal) => Promise<void>,
+  work: (destination: TargetDatabase, jobLimit: LimitFunction, signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const servers: { readonly databases: readonly Destination[]; readonly jobs: number }[] = [];
+  const servers: { readonly databases: readonly TargetDatabase[]; readonly jobs: number }[] = [];
   for (const [address, databases] of Map.groupBy(destinations, ({ target }) => target.server)) {
     // Each user of a server may have a connection limit of its own.
     const capacities = await Promise.all(databases.map(({ server }) => server.queryCapacity()));

@@ -3,13 +3,16 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../backup/capture/positions.ts';
-import type { Destination } from './destination.ts';
+import type { TargetDatabase } from './destination.ts';
 
 /**
  * Rejects with `ForeignDatabase` if the database to replace certainly belongs to another node or component than the captured
  * one. A missing, empty or damaged database may be replaced.
  */
-export async function assertTargetNotForeignDatabase(destination: Destination, { proof }: VerifiedSet): Promise<void> {
+export async function assertTargetNotForeignDatabase(
+  destination: TargetDatabase,
+  { proof }: VerifiedSet,
+): Promise<void> {
   const { component, target, source, server, tools } = destination;
   const { protocol, receipts } = proof;
   if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;

@@ -4,7 +4,7 @@ import type { TargetState } from '../../../core/restore/state.ts';
 import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
 import { assertNotTooOld } from './age.ts';
 import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
-import { assertOwnership, type Destination, queryNextRestoreStep } from './destination.ts';
+import { assertOwnership, queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 import { openDestinations } from './destinations.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';
 import { listPendingRestores, requireRestoreReadiness } from './readiness.ts';
@@ -29,7 +29,7 @@ export async function previewDatabaseRestores(plan: RestorePlan, options: ApplyO
   await assertNoNewerSet(plan, options);
   const destinations = await openDestinations(plan, options);
   try {
-    const states = new Map<Destination, TargetState>();
+    const states = new Map<TargetDatabase, TargetState>();
     for (const destination of destinations.all) {
       await assertOwnership(destination);
       await assertTargetNotForeignDatabase(destination, set);

@@ -15,12 +15,12 @@ import { openSession } from '../../../io/postgres/sessions/session.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { IdentityNeeded, openDecodedArtifactStream } from '../../../vault/artifact.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import type { Destination } from './destination.ts';
+import type { TargetDatabase } from './destination.ts';
 import { NotReadyToRestore } from './errors.ts';
 
 /** A database that will be restored. */
 export interface PendingRestore {
-  readonly destination: Destination;
+  readonly destination: TargetDatabase;
   /** The name of the staging database that the dump is restored into, before it replaces the database in use. */
   readonly beside: string;
   /** The end receipt of the database's capture. */
@@ -29,7 +29,7 @@ export interface PendingRestore {
 
 /** The databases of a set that are still to be restored. */
 export const listPendingRestores = (
-  states: Iterable<readonly [Destination, TargetState]>,
+  states: Iterable<readonly [TargetDatabase, TargetState]>,
   { proof }: VerifiedSet,
 ): PendingRestore[] =>
   [...states].flatMap(([destination, state]) =>
@@ -117,7 +117,7 @@ async function inspectReadiness(
 }
 
 /** Tries to log in to the staging database. The server applies `pg_hba.conf` before it checks that a database exists. */
-async function findMissingLoginPermission({ source, tools }: Destination, database: string): Promise<LeftOut[]> {
+async function findMissingLoginPermission({ source, tools }: TargetDatabase, database: string): Promise<LeftOut[]> {
   const connection = { ...parseConnection(source), database };
   try {
     const session = await openSession(connection, tools);

@@ -52,7 +52,7 @@ export function parseReadingOrThrow(
  * Compares the readings with those at the capture, and checks the ledger's invariants again. Throws `RestoredDiffers`,
  * or `SetNotProven` if the verdict is unknown and that is not accepted.
  */
-export function assertReadingsMatchCaptureAndInvariants(
+export function assertRestoredPositions(
   set: string,
   restored: readonly RestoredReading[],
   { laws, sameIdentity }: RestoreProtocol,

@@ -52,10 +52,7 @@ interface VerifiedNodePlan {
 }
 
 /** Verifies that a plan is still valid, and inspects the old node. Rejects like `restoreAndSwapDatabases`. */
-export async function verifyPlanAndInspectOldNode(
-  plan: RestorePlan,
-  options: VerifyNodePlanOptions,
-): Promise<VerifiedNodePlan> {
+export async function verifyNodePlan(plan: RestorePlan, options: VerifyNodePlanOptions): Promise<VerifiedNodePlan> {
   const set = await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
@@ -123,7 +120,7 @@ export async function restoreIntoNode(
   plan: RestorePlan,
   options: RunningNodeOptions,
 ): Promise<{ readonly imports: readonly NodeImport[]; readonly fence: FenceEvidence }> {
-  const { evidence: fence, old } = await verifyPlanAndInspectOldNode(plan, options);
+  const { evidence: fence, old } = await verifyNodePlan(plan, options);
   const refusal = findFenceError(plan.node, fence, options.statement);
   if (refusal !== undefined) {
     if (old !== undefined) await options.fence?.pauseNewNode(old);

@@ -6,10 +6,10 @@ import type { SnapshotCopies } from '../../../core/restore/rds.ts';
 import {
   buildRestoreTags,
   type CopyStep,
-  type Endpoint,
   type FoundCopy,
   getNextRdsRestoreStep,
   matchesSnapshotReferenceTags,
+  type RdsEndpoint,
   type RdsTarget,
 } from '../../../core/restore/rds.ts';
 import {
@@ -23,12 +23,7 @@ import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { assertNotTooOld } from './age.ts';
 import { assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from './errors.ts';
-import {
-  assertReadingsMatchCaptureAndInvariants,
-  parseReadingOrThrow,
-  type RestoredReading,
-  type RestoreProtocol,
-} from './reading.ts';
+import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading, type RestoreProtocol } from './reading.ts';
 
 export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly copies: SnapshotCopies;
@@ -38,7 +33,7 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   /** Reads the positions of a restored database; undefined if the config does not say how to reach it. */
   readonly queryPositions: (
     component: string,
-    at: Endpoint,
+    at: RdsEndpoint,
     queries: RestoreProtocol['positions']['queries'],
   ) => Promise<Facts | undefined>;
   readonly fencedBy?: string;
@@ -54,7 +49,7 @@ export interface RestoredCopy {
   /** The identifiers of the new instance and of the old one, which has not changed. */
   readonly identifier: string;
   readonly old: string;
-  readonly endpoint: Endpoint;
+  readonly endpoint: RdsEndpoint;
 }
 
 export interface SnapshotsRestored {
@@ -95,7 +90,7 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
   for (const [, target] of targets) await assertSourceAvailable(target, options);
   for (const [component, target] of targets) await queryNextCopyStepOrThrow(plan, component, target, options);
   await options.onBegin?.();
-  const endpoints = await createInstancesAndAwaitEndpoints(plan, targets, options);
+  const endpoints = await provisionInstances(plan, targets, options);
   const dropped: string[] = [];
   for (const [, target] of targets) {
     const found = await options.copies.find(target);
@@ -206,14 +201,14 @@ async function queryNextCopyStepOrThrow(
 }
 
 /** Resolves to the endpoints, by the names of the new instances. */
-async function createInstancesAndAwaitEndpoints(
+async function provisionInstances(
   plan: RestorePlan,
   targets: readonly [string, RdsTarget][],
   options: SnapshotRestoreOptions,
-): Promise<ReadonlyMap<string, Endpoint>> {
+): Promise<ReadonlyMap<string, RdsEndpoint>> {
   const began = options.clock.now().getTime();
   for (;;) {
-    const done = new Map<string, Endpoint>();
+    const done = new Map<string, RdsEndpoint>();
     for (const [component, target] of targets) {
       options.signal?.throwIfAborted();
       const step = await queryNextCopyStepOrThrow(plan, component, target, options);
@@ -238,7 +233,7 @@ async function runCopyStep(
   target: RdsTarget,
   step: CopyStep,
   { copies, onStep }: SnapshotRestoreOptions,
-): Promise<Endpoint | undefined> {
+): Promise<RdsEndpoint | undefined> {
   const tags = buildRestoreTags(plan, target);
   switch (step.next) {
     case 'restore':
@@ -283,6 +278,6 @@ async function checkRestoredPositions(
     restored.push({ component, role, attested, reading });
   }
   // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.
-  assertReadingsMatchCaptureAndInvariants(plan.set, restored, protocol, positionsUnknown.length > 0);
+  assertRestoredPositions(plan.set, restored, protocol, positionsUnknown.length > 0);
   return { positionsUnknown, readings };
 }

@@ -4,11 +4,11 @@ import { parseRestoreMark, type TargetState } from '../../../core/restore/state.
 import type { DatabaseServer, Renaming } from '../../../io/postgres/servers/database-server.ts';
 import {
   assertNoClients,
-  type Destination,
   findLastMarkTime,
   type MarkOptions,
   planUndoRenames,
   queryNextRestoreStep,
+  type TargetDatabase,
 } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
 import { FenceMissing, PartialUndo } from './errors.ts';
@@ -39,7 +39,7 @@ export interface UndoOptions extends DestinationOptions {
 }
 
 interface DestinationState {
-  readonly destination: Destination;
+  readonly destination: TargetDatabase;
   readonly state: TargetState;
 }
 
@@ -85,7 +85,7 @@ export async function previewDatabaseUndo(plan: RestorePlan, options: Destinatio
   }
 }
 
-async function requireUndoableStates(destinations: readonly Destination[]): Promise<DestinationState[]> {
+async function requireUndoableStates(destinations: readonly TargetDatabase[]): Promise<DestinationState[]> {
   const all: DestinationState[] = [];
   for (const destination of destinations) all.push({ destination, state: await queryNextRestoreStep(destination) });
   await assertUndoCoversAllDatabases(all);
@@ -114,7 +114,11 @@ async function assertUndoCoversAllDatabases(databaseStates: readonly Destination
 }
 
 /** Finds a database that the same restore replaced, but that this plan omits: a later plan added it with `--only`. */
-async function findRestoredDatabaseOutsidePlan({ plan, component, server }: Destination): Promise<string | undefined> {
+async function findRestoredDatabaseOutsidePlan({
+  plan,
+  component,
+  server,
+}: TargetDatabase): Promise<string | undefined> {
   const artifacts = plan.components.map(({ artifact }) => artifact.sha256);
   const restore = getRestoreMarkIdentity(plan, component).plan;
   const databases = await server.listDatabases();
@@ -143,7 +147,7 @@ async function undoServerDatabases(
   return undone;
 }
 
-async function queryUndoOutcome(destination: Destination, state: TargetState): Promise<UndoneDatabase> {
+async function queryUndoOutcome(destination: TargetDatabase, state: TargetState): Promise<UndoneDatabase> {
   const { component } = destination.component;
   const { beside } = state.names;
   if (state.next === 'nothing') return { component, outcome: state.old ? 'back' : 'set-aside', keptAs: beside };

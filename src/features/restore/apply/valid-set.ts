@@ -13,7 +13,7 @@ export function assertValidSet(set: VerifiedSet): void {
 }
 
 /** The protocol of a valid set. Throws `SetNotSound`, or `SetNotProven` if it is unverified and that is not accepted. */
-export function requireValidSetAndGetProtocol(set: VerifiedSet, acceptsUnproven: boolean): RestoreProtocol {
+export function requireProtocolOfValidSet(set: VerifiedSet, acceptsUnproven: boolean): RestoreProtocol {
   assertValidSet(set);
   const { protocol } = set.proof;
   if (protocol !== undefined && (set.report.status === 'proven' || acceptsUnproven)) return protocol;

@@ -26,13 +26,13 @@ import {
 import { UsageError } from '../../shared/usage-error.ts';
 import { VolumeNotDrilled } from '../apply/errors.ts';
 import {
-  assertReadingsMatchCaptureAndInvariants,
+  assertRestoredPositions,
   getAttestedPositions,
   parseReadingOrThrow,
   type RestoredReading,
   type RestoreProtocol,
 } from '../apply/reading.ts';
-import { requireValidSetAndGetProtocol } from '../apply/valid-set.ts';
+import { requireProtocolOfValidSet } from '../apply/valid-set.ts';
 import { openArtifactForRestore } from '../open-artifact.ts';
 import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
 import {
@@ -89,11 +89,11 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   const steps: DrillStep[] = [];
   const runStep = createTimedStepRunner(steps, options);
   const runSetValidationStep = async () => ({
-    value: requireValidSetAndGetProtocol(set, false),
+    value: requireProtocolOfValidSet(set, false),
     text: 'signature, chain, order and receipts',
   });
   const restoreProtocol = await runStep('prove the set', runSetValidationStep, began);
-  if (restoreProtocol !== undefined) await restoreAndCheckInTemporaryServers(set, restoreProtocol, runStep, options);
+  if (restoreProtocol !== undefined) await drillInTemporaryServers(set, restoreProtocol, runStep, options);
   const { network } = set.manifest.value;
   return {
     format: 'ledgerhold/drill/1',
@@ -112,7 +112,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   };
 }
 
-async function restoreAndCheckInTemporaryServers(
+async function drillInTemporaryServers(
   set: VerifiedSet,
   restoreProtocol: RestoreProtocol,
   runStep: RunStep,
@@ -163,7 +163,7 @@ async function restoreAndCheckInTemporaryServers(
       });
     }
     await runStep('check positions and identity', async () => {
-      assertReadingsMatchCaptureAndInvariants(set.report.set, restored, restoreProtocol, false);
+      assertRestoredPositions(set.report.set, restored, restoreProtocol, false);
       return { value: undefined, text: 'as recorded in the backup, and within the ledger’s consistency rules' };
     });
     if (options.start === undefined) return;

@@ -1,5 +1,6 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import { escapeAndTruncateLine } from '../../../core/printable.ts';
+import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
 import { splitShellWords } from '../../../io/postgres/shell-words.ts';
@@ -137,15 +138,9 @@ async function waitOneIntervalForExit(
   { ended }: ProgramGroup,
   signal: AbortSignal,
 ): Promise<number | string | undefined> {
-  const waiting = new AbortController();
-  const over = pause(POLL_SECONDS, AbortSignal.any([signal, waiting.signal])).then(
-    () => undefined,
-    () => undefined,
-  );
-  const end = await Promise.race([ended, over]);
-  waiting.abort();
+  const hasEnded = await settlesWithin(POLL_SECONDS, ended, pause, signal);
   signal.throwIfAborted();
-  return end;
+  return hasEnded ? ended : undefined;
 }
 
 /** Why the node is not healthy; undefined if it is. */

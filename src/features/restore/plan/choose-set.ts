@@ -2,12 +2,12 @@ import { formatSetId, parseSetSeq } from '../../../core/names.ts';
 import {
   type AcceptableHazard,
   type Candidate,
-  type Choice,
   type ChooseSetOptions,
   chooseSetToRestore,
   listObjections,
   NoSafeSet,
   type PassedOver,
+  type SetChoice,
 } from '../../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
@@ -49,7 +49,7 @@ export interface ChooseOptions extends VerifySetOptions {
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
 
-export type Chosen = Extract<Choice<Candidate>, { ok: true }>;
+export type Chosen = Extract<SetChoice<Candidate>, { ok: true }>;
 
 /**
  * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with

@@ -19,7 +19,7 @@ import type { Invariant } from '../../../core/sets/positions.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
 import { queryWithFallback } from '../../backup/in-progress.ts';
-import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
+import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
@@ -120,7 +120,7 @@ export const mapPointsByComponent = (
 function mapPartIdsToRdsInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> {
   return new Map(
     parts.flatMap(({ id, node, component, config }) => {
-      const source = listRdsSources(config).find((each) => each.component === component);
+      const source = listSnapshotSources(config).find((each) => each.component === component);
       return source === undefined ? [] : [[id, `${node} ${source.kind} ${source.id}`] as const];
     }),
   );
@@ -150,7 +150,7 @@ async function inspectSharedTransactionLog(
     const window = { from: Math.min(...spans.map(({ from }) => from)), to: archive.to + 1, now, spans };
     return { id, parts, source: getServerKey(archived), planServer: planServerRecovery, window, clock };
   }
-  const source = part && listRdsSources(part.config).find(({ component }) => component === part.component);
+  const source = part && listSnapshotSources(part.config).find(({ component }) => component === part.component);
   if (source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };
   const window = await readRdsLogWindowOrReason(source, ctx.config.aws?.region);
   if (typeof window === 'string') return { id, why: window };
@@ -202,7 +202,7 @@ export async function measureLogLagSeconds(
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
   return queryWithFallback(async () => {
     const behind: Record<string, number> = {};
-    for (const source of listRdsSources(node)) {
+    for (const source of listSnapshotSources(node)) {
       const found = await readRdsLogWindowOrReason(source, ctx.config.aws?.region);
       if (typeof found !== 'string') behind[source.component] = Math.round((found.now - found.to) / 1000);
     }

@@ -17,7 +17,7 @@ import {
   type AssessedParts,
   addCandidateStatesFromSets,
   readStoredSets,
-  type StoredSet,
+  type SurveyedSet,
   type SurveyOptions,
 } from './network/stored-sets.ts';
 import {
@@ -117,7 +117,7 @@ interface CurrentState extends Pick<Part, 'states' | 'restored'> {
 interface PartContext {
   readonly prepared: PreparedNode;
   readonly isLost: boolean;
-  readonly sets: readonly StoredSet[];
+  readonly sets: readonly SurveyedSet[];
 }
 
 async function readPositionAndEarlierRestores(

@@ -1,5 +1,6 @@
+import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { type ServedSlot, updateSecondVault } from '../slot-work.ts';
-import { type RunQueue, waitAtMost } from '../turns.ts';
+import { type RunQueue } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds, createRepeatableEvent } from './waiting.ts';
 
@@ -31,7 +32,7 @@ export function createCopyLoop(
         for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
         if (ports.steps.copy !== undefined) onCopied(errors.length === 0 ? served : []);
       }
-      await waitAtMost(computeBackoffSeconds(failures), next, ports.pause, signal);
+      await settlesWithin(computeBackoffSeconds(failures), next, ports.pause, signal);
     }
   };
   return { request, run };

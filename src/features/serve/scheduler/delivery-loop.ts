@@ -1,4 +1,4 @@
-import { waitAtMost } from '../turns.ts';
+import { settlesWithin } from '../../../io/async/time-limit.ts';
 import type { ServePorts } from './ports.ts';
 import type { RepeatableEvent } from './waiting.ts';
 
@@ -25,7 +25,7 @@ export async function runDeliveryLoop(
       .catch((error: unknown) => shutdownController.abort(error))
       .finally(() => inFlight.delete(delivery));
     inFlight.add(delivery);
-    await waitAtMost(DELIVER_SECONDS, next, pause, signal);
+    await settlesWithin(DELIVER_SECONDS, next, pause, signal);
   }
   await Promise.all(inFlight);
 }

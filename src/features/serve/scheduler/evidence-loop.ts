@@ -1,4 +1,4 @@
-import { waitAtMost } from '../turns.ts';
+import { settlesWithin } from '../../../io/async/time-limit.ts';
 import type { ServePorts } from './ports.ts';
 import { createRepeatableEvent } from './waiting.ts';
 
@@ -27,7 +27,7 @@ export function createEvidenceLoop(
         waiting.delete(node);
         if (await gatherEvidence(node, signal)) onNews();
       }
-      const wasRequested = await waitAtMost(VISIT_SECONDS, requested.next(), pause, signal);
+      const wasRequested = await settlesWithin(VISIT_SECONDS, requested.next(), pause, signal);
       if (wasRequested && Math.abs(clock.now().getTime() - visitedAt) < VISIT_SECONDS * 1000) continue;
       visitedAt = clock.now().getTime();
       for (const node of nodes) waiting.add(node);

@@ -1,5 +1,6 @@
+import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
-import { type RunQueue, waitAtMost } from '../turns.ts';
+import { type RunQueue } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { createRepeatableEvent } from './waiting.ts';
 
@@ -21,7 +22,7 @@ export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: Ab
     let next = requested.next();
     for (let untilPing = pingSeconds; ; ) {
       const seconds = Math.min(checkSeconds, untilPing);
-      if (await waitAtMost(seconds, next, pause, signal)) await queue.waitUntilIdle();
+      if (await settlesWithin(seconds, next, pause, signal)) await queue.waitUntilIdle();
       else untilPing -= seconds;
       signal.throwIfAborted();
       next = requested.next();

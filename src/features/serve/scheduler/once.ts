@@ -1,4 +1,5 @@
 import type { Assessment } from '../../../core/findings.ts';
+import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
 import type { ServedNode } from '../node-schedule.ts';
 import {
@@ -8,7 +9,6 @@ import {
   type SlotResult,
   updateSecondVault,
 } from '../slot-work.ts';
-import { waitAtMost } from '../turns.ts';
 import { createQueueForNodes, runNewestDueSlot } from './node-loop.ts';
 import type { ServePorts } from './ports.ts';
 
@@ -27,11 +27,7 @@ export async function runSchedulerOnce(
   const queue = createQueueForNodes(nodes, ports);
   const slots: ServedSlot[] = [];
   const runs = nodes.map((node) =>
-    queue.runAfterReaders(
-      node,
-      signal,
-      async () => void slots.push(...(await runDueSlotAndContinuations(node, ports, signal))),
-    ),
+    queue.runAfterReaders(node, signal, async () => void slots.push(...(await runUntilCaughtUp(node, ports, signal)))),
   );
   const copyAndDeliver = async () => {
     const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);
@@ -41,7 +37,7 @@ export async function runSchedulerOnce(
   const ended = Promise.allSettled(runs);
   try {
     // The backups of the other nodes do not wait for a slow one.
-    while (!(await waitAtMost(EARLY_DELIVERY_SECONDS, ended, ports.pause))) await copyAndDeliver();
+    while (!(await settlesWithin(EARLY_DELIVERY_SECONDS, ended, ports.pause))) await copyAndDeliver();
   } finally {
     await ended;
   }
@@ -62,7 +58,7 @@ function addErrorsAfterRun(end: SlotResult, errors: readonly unknown[]): SlotRes
   return { state: 'failed', run, errors: [...(end.state === 'failed' ? end.errors : []), ...errors] };
 }
 
-async function runDueSlotAndContinuations(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
+async function runUntilCaughtUp(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
   const results: ServedSlot[] = [];
   for (;;) {
     const done = await runNewestDueSlot(node, ports, signal);

@@ -1,5 +1,5 @@
 import { parseConnection } from '../../../io/postgres/connection.ts';
-import { type FoundDatabase, findDatabases, setPassword } from './databases.ts';
+import { type DiscoveredDatabase, findDatabases, setPassword } from './databases.ts';
 import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
 import { findIdentities } from './validator.ts';
 
@@ -59,9 +59,9 @@ export async function discoverCanton(
 }
 
 /** A sequencer and its members must be backed up in order, so they are one node. Other participants are one each. */
-function groupIntoNodes(databases: readonly FoundDatabase[]): FoundDatabase[][] {
+function groupIntoNodes(databases: readonly DiscoveredDatabase[]): DiscoveredDatabase[][] {
   const participants = databases.filter(({ role }) => role === 'participant');
-  const findSource = ({ name, readsFrom }: FoundDatabase) => {
+  const findSource = ({ name, readsFrom }: DiscoveredDatabase) => {
     const isOnlyCandidate = readsFrom.length === 0 && participants.length === 1;
     const source = participants.find(({ identity }) => isOnlyCandidate || readsFrom.includes(identity ?? ''));
     if (source !== undefined) return source;
@@ -75,7 +75,7 @@ function groupIntoNodes(databases: readonly FoundDatabase[]): FoundDatabase[][] 
   return [...Map.groupBy(databases, (_, at) => participants.find((each) => each === owners[at])).values()];
 }
 
-function isValidator(group: readonly FoundDatabase[]): boolean {
+function isValidator(group: readonly DiscoveredDatabase[]): boolean {
   const apps = group.filter(({ role }) => role === 'app');
   if (apps.length < 2 || group.some(({ role }) => role === 'sequencer')) return apps.length === 1 && group.length === 2;
   throw new NodeNotFound(
@@ -84,7 +84,7 @@ function isValidator(group: readonly FoundDatabase[]): boolean {
   );
 }
 
-function nameComponent(database: FoundDatabase, group: readonly FoundDatabase[]): string {
+function nameComponent(database: DiscoveredDatabase, group: readonly DiscoveredDatabase[]): string {
   const peers = group.filter(({ role }) => role === database.role);
   return peers.length === 1 ? database.role : `${database.role}-${peers.indexOf(database) + 1}`;
 }

@@ -9,14 +9,14 @@ import { canton } from '../../../protocols/canton/canton.ts';
 import { type Recognized, recognizeDatabase } from '../../../protocols/canton/recognize.ts';
 import { type DiscoveryContext, NodeNotFound } from './discovery.ts';
 
-export interface FoundDatabase extends Recognized {
+export interface DiscoveredDatabase extends Recognized {
   readonly name: string;
   /** With the password, if there is one. */
   readonly url: string;
   readonly major: number;
 }
 
-interface Inspected extends FoundDatabase {
+interface Inspected extends DiscoveredDatabase {
   /** Host, port and name. */
   readonly key: string;
   readonly isWanted: boolean;
@@ -35,7 +35,7 @@ export async function findDatabases(
   ctx: DiscoveryContext,
   addresses: readonly string[],
   via: string | undefined,
-): Promise<FoundDatabase[]> {
+): Promise<DiscoveredDatabase[]> {
   const inspected: Inspected[] = [];
   for (const address of addresses) inspected.push(...(await inspectServer(ctx, address, via)));
   const wanted = inspected.filter(({ isWanted }) => isWanted);

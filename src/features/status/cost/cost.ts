@@ -27,11 +27,11 @@ import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { getDeploymentIfChainRunsOnAws } from '../../backup/chain/on-aws.ts';
 import { readWorkflowDefinition } from '../../backup/run-backup.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
-import { listRdsSources } from '../../backup/snapshot-sources.ts';
+import { listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { estimateMemberCosts, measureChainHistoryAndNewestRun } from './member-cost.ts';
+import { estimateMemberCosts, measureChain } from './member-cost.ts';
 
 /** The monthly cost on AWS, and the assumptions. */
 export interface MonthlyCost extends Cost {
@@ -123,7 +123,7 @@ async function estimateNodeCostInputs(
   const newest = await readNewestManifestIfIntact(vault, node.name);
   const onAws = runsOnAws(config, node);
   const databases = Object.values(node.components);
-  const sources = [...new Map(listRdsSources(node).map((source) => [formatRdsAddress(source), source])).values()];
+  const sources = [...new Map(listSnapshotSources(node).map((source) => [formatRdsAddress(source), source])).values()];
   const dumped = databases.filter(({ postgres }) => postgres !== undefined).length;
   const references = newest === undefined ? [] : await readSnapshotReferences(vault, newest);
   // Until a set says otherwise, a cluster is taken to be Aurora.
@@ -158,7 +158,7 @@ async function estimateChainCostInputs(
   vault: Vault,
   recordAssumption: (text: string) => void,
 ): Promise<ChainLoad> {
-  const { history, newest } = await measureChainHistoryAndNewestRun(vault, node.name);
+  const { history, newest } = await measureChain(vault, node.name);
   const onAws = getDeploymentIfChainRunsOnAws(config, node) !== undefined;
   if (newest.files > 0) return { onAws, everySeconds, run: newest, storedBytes: history.bytes };
   const { bytesPerSecond } = CHAIN_ASSUMPTIONS;

@@ -48,8 +48,8 @@ export async function estimateMemberCosts(
     ...(await listVaultSubfolderNames(vault, 'chain')),
     ...getEnabledChainIntervalSeconds(config).keys(),
   ]);
-  const chains = new Map<string, Awaited<ReturnType<typeof measureChainHistoryAndNewestRun>>>();
-  for (const node of known) chains.set(node, await measureChainHistoryAndNewestRun(vault, node));
+  const chains = new Map<string, Awaited<ReturnType<typeof measureChain>>>();
+  for (const node of known) chains.set(node, await measureChain(vault, node));
   return buckets.map(({ member, region: bucketRegion, ownKey, reads, chains: wanted, chainFiles }) => {
     const toDelivered = chainFiles ? (sized: DeliveryVolumeWithFileBytes): DeliveryVolume => sized : subtractChainFiles;
     const subscribed = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
@@ -116,7 +116,7 @@ function toAwsBucketIfActive(member: Member): Bucket[] {
 }
 
 /** The size of a chain's history, and of its newest manifest with its files. Damaged documents count as empty. */
-export async function measureChainHistoryAndNewestRun(
+export async function measureChain(
   vault: Vault,
   node: string,
 ): Promise<{ history: DeliveryVolumeWithFileBytes; newest: DeliveryVolumeWithFileBytes }> {

@@ -14,7 +14,7 @@ import { planRetention, type RetentionPlan, RetentionRefused } from '../../../va
 import type { Dumper } from '../../backup/capture/database-capture.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
-import { describeRdsSnapshotCall, listRdsSources } from '../../backup/snapshot-sources.ts';
+import { describeRdsSnapshotCall, listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import { listBackupWarnings } from '../../backup/warnings.ts';
 import { findPgBackRestConfig } from '../../restore/plan/wal/servers.ts';
 import { describeRunLongerThanInterval } from '../../restore/plan/wal/slow-runs.ts';
@@ -74,7 +74,7 @@ export async function planNodeBackup(
     everySeconds,
     calls: describeCaptureCalls(prepared, dumper),
     logs: {
-      rds: listRdsSources(node).map(({ component }) => component),
+      rds: listSnapshotSources(node).map(({ component }) => component),
       pgBackRest: Object.keys(node.components).filter(
         (each) => findPgBackRestConfig(node.components, each) !== undefined,
       ),
@@ -142,7 +142,7 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
   }
   for (const [component, { stanza }] of getDatabaseRepositories(node))
     calls.set(component, `pgBackRest backup of stanza ${stanza}, once for all databases there`);
-  const sources = listRdsSources(node);
+  const sources = listSnapshotSources(node);
   for (const source of sources) {
     const isShared = sources.some(({ component, id }) => id === source.id && component !== source.component);
     const once = stopsWriters || isShared ? ', once for all databases there' : '';

@@ -73,7 +73,7 @@ export const toSetDetailsJson = (set: SetDetails): Json<typeof SetDetailsJson> =
   ...(set.tombstone && { tombstone: set.tombstone.value }),
 });
 
-export const ChainBackupJson = SetJson.omit({
+export const ChainBackupDetailsJson = SetJson.omit({
   verdict: true,
   state: true,
   isStillStored: true,
@@ -84,12 +84,12 @@ export const ChainBackupJson = SetJson.omit({
   files: z.array(HistoryFileJson),
 });
 
-export function toChainBackupJson({
+export function toChainBackupDetailsJson({
   id,
   manifest,
   entries,
   signature,
-}: ChainBackupDetails): Json<typeof ChainBackupJson> {
+}: ChainBackupDetails): Json<typeof ChainBackupDetailsJson> {
   const { node, seq, slot, fence, reason, sealedAt } = manifest.value;
   const files = entries.map(toHistoryFileJson);
   const bytes = files.reduce((sum, { size }) => sum + size, 0);

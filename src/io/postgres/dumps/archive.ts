@@ -56,7 +56,7 @@ function* readArchive(
 }
 
 /** Returns the receiver for a table's rows or a large object's bytes. Undefined skips them. */
-type OpenSink = (entry: TocEntry, largeObject?: number) => Sink | undefined;
+type OpenSink = (entry: TocEntry, largeObject?: number) => ByteSink | undefined;
 
 /** Parses everything after the table of contents. */
 export function* readBlocks(input: Input, head: ArchiveHead, openSink: OpenSink): Parser<void> {
@@ -67,7 +67,7 @@ export function* readBlocks(input: Input, head: ArchiveHead, openSink: OpenSink)
     if (type !== DATA_BLOCK && type !== BLOBS_BLOCK) {
       throw new DumpDamaged(`a block of type ${type} before byte ${getBytesRead(input)}`);
     }
-    const entry = yield* readBlockIdAndRemovePendingEntry(input, pendingEntries);
+    const entry = yield* takeBlockEntry(input, pendingEntries);
     if (type === BLOBS_BLOCK) yield* readLargeObjects(input, entry, openSink);
     else yield* readBlockChunks(input, entry.tag, openSink(entry));
   }
@@ -86,7 +86,7 @@ export function buildArchiveSummaryAndFacts(
   return { summary, facts: factCollector.getFacts() };
 }
 
-function* readBlockIdAndRemovePendingEntry(input: Input, pendingEntries: Map<number, TocEntry>): Parser<TocEntry> {
+function* takeBlockEntry(input: Input, pendingEntries: Map<number, TocEntry>): Parser<TocEntry> {
   const id = yield* parseFieldsWhenBuffered(input, "a block's head", parseIntegerField);
   const entry = pendingEntries.get(id);
   if (entry === undefined) throw new DumpDamaged(`data of entry ${id}, which is unknown or came before`);
@@ -104,13 +104,13 @@ function* readLargeObjects(input: Input, entry: TocEntry, openSink: OpenSink): P
 }
 
 /** Receives the bytes of one block. The buffer is valid only during the call. */
-export interface Sink {
+export interface ByteSink {
   write(buffer: Buffer): void;
   end(): void;
 }
 
 /** A chunk is a length and its bytes. Length 0 ends the block. Each row can be a chunk, so this loop must be fast. */
-function* readBlockChunks(input: Input, entryNameForErrors: string, sink: Sink | undefined): Parser<void> {
+function* readBlockChunks(input: Input, entryNameForErrors: string, sink: ByteSink | undefined): Parser<void> {
   for (;;) {
     let remaining =
       tryReadInteger(input) ?? (yield* parseFieldsWhenBuffered(input, entryNameForErrors, parseIntegerField));
@@ -150,7 +150,12 @@ export function createArchiveFactCollector({ entries }: ArchiveHead, queries: re
   return createFactCollector(queries, { shapes, parents });
 }
 
-function createDecompressingRowSink(rows: RowReader, entry: TocEntry, head: ArchiveHead, pending: PendingWork): Sink {
+function createDecompressingRowSink(
+  rows: RowReader,
+  entry: TocEntry,
+  head: ArchiveHead,
+  pending: PendingWork,
+): ByteSink {
   const end = () => assertRowsComplete(rows, entry);
   if (head.compression === 'none') return { write: rows.feed, end };
   if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', CONVERT_TO_SQL_REMEDY);
@@ -201,7 +206,7 @@ function createBackgroundDecompressionSink(
   rows: RowReader,
   onAllRowsDecoded: () => void,
   pending: PendingWork,
-): Sink {
+): ByteSink {
   const decoded = new Promise<void>((resolve, reject) => {
     const feedRowsAndFreeBuffer = (buffer: Buffer) => {
       try {

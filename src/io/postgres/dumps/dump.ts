@@ -67,14 +67,14 @@ export async function dumpDatabase(source: PostgresSource, options: DumpOptions)
     const tool = await requireCompatiblePgDump(connection, snapshot.serverVersion, options);
     const reading = await options.readPositions(snapshot.queryFacts);
     const notes: Record<string, string> = { ...snapshot.notes, ...options.opened?.notes };
-    const artifact = await runPgDumpAndStoreOutput(tool.connection, snapshot, options, notes);
+    const artifact = await storePgDumpOutput(tool.connection, snapshot, options, notes);
     const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
     return { reading, artifacts: [artifact], notes, versions };
   });
   return { startedAt, ...(await captured), endedAt: toInstant(options.clock.now()) };
 }
 
-async function runPgDumpAndStoreOutput(
+async function storePgDumpOutput(
   connection: Connection,
   snapshot: Snapshot,
   options: DumpOptions,

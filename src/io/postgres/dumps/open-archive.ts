@@ -3,7 +3,7 @@ import { createInflate, createZstdDecompress } from 'node:zlib';
 import { getErrorCode } from '../../../core/errors.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { DumpDamaged } from '../errors.ts';
-import { readBlocks, type Sink } from './archive.ts';
+import { type ByteSink, readBlocks } from './archive.ts';
 import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
 import type { Input, Parser } from './parser.ts';
 
@@ -67,7 +67,7 @@ async function* readPieces(
     if (isLast) block = undefined;
     start = end;
   };
-  const sink: Sink = {
+  const sink: ByteSink = {
     write(bytes) {
       if (end + bytes.length > buffer.length) buffer = Buffer.concat([buffer], 2 * (end + bytes.length));
       buffer.set(bytes, end);

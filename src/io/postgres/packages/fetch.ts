@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { zstdDecompress } from 'node:zlib';
 import { defineError } from '../../../core/errors.ts';
+import { succeeds } from '../../async/succeeds.ts';
 import { createByteReaderForCompressedData } from '../../compression/decompress.ts';
 import { createZstdFrameReader } from '../../compression/zstd-frames.ts';
 import { sha256 } from '../../digest.ts';
@@ -56,7 +57,7 @@ export async function installPostgresUnlessCached(
 ): Promise<{ folder: string; kept: boolean }> {
   const cache = getCacheFolder(options.environment);
   const folder = join(cache, `server-${version}`);
-  if (await pathExists(folder)) return { folder, kept: true };
+  if (await succeeds(access(folder))) return { folder, kept: true };
   await mkdir(cache, { recursive: true });
   const work = await mkdtemp(join(cache, '.unfinished-'));
   try {
@@ -76,19 +77,13 @@ export async function installPostgresUnlessCached(
       await runProgramOrThrow([join(unpacked, 'bin', program), '--version'], options);
     // If another process has installed the same version meanwhile, its folder is identical.
     await rename(unpacked, folder).catch(async (error: unknown) => {
-      if (!(await pathExists(folder))) throw error;
+      if (!(await succeeds(access(folder)))) throw error;
     });
     return { folder, kept: false };
   } finally {
     await rm(work, { recursive: true, force: true });
   }
 }
-
-const pathExists = (path: string): Promise<boolean> =>
-  access(path).then(
-    () => true,
-    () => false,
-  );
 
 async function downloadVerifiedPackage({ path, sha256: known }: CondaPackage, options: FetchOptions): Promise<Buffer> {
   const file = await downloadCondaFile(path, options);

@@ -16,7 +16,7 @@ const SUPERUSER =
   'SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin ORDER BY rolname = current_user DESC, oid LIMIT 1';
 
 /** Reads a standby's state, then runs `work` in a snapshot. The WAL position is undefined if the primary is down. */
-export async function queryStandbyStateThenRunInSnapshot<T>(
+export async function withStandbySnapshot<T>(
   source: PostgresSource,
   primaryWalPosition: string | undefined,
   options: ToolOptions,

@@ -78,7 +78,7 @@ export async function startThrowawayPostgres(options: ThrowawayOptions = {}): Pr
   options.signal?.throwIfAborted();
   const { folder: tools, version } = await requireServerToolFolder(options);
   const password = randomBytes(18).toString('base64url');
-  const { folder, server } = await initAndStartServerOnFreePort(tools, password, options);
+  const { folder, server } = await launchNewServer(tools, password, options);
   options.signal?.addEventListener('abort', () => void server.stop(), { once: true });
   return {
     version,
@@ -107,7 +107,7 @@ export async function requireServerToolFolder({
 }
 
 /** Tries three times, because another program may take the port first. */
-async function initAndStartServerOnFreePort(
+async function launchNewServer(
   binFolder: string,
   password: string,
   { dir = tmpdir(), settings }: ThrowawayOptions,

@@ -35,7 +35,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
     const response: string[] = [];
     for (;;) {
       const line = await lines.next();
-      if (line.done === true) throw await stopPsqlAndBuildError(psql, connection);
+      if (line.done === true) throw await collectPsqlError(psql, connection);
       if (line.value === MARK) return response;
       response.push(line.value);
     }
@@ -76,7 +76,7 @@ const parseRow = (line: string): SqlRow =>
     return value === null ? null : decodeLatin1BytesAsUtf8(value);
   });
 
-async function stopPsqlAndBuildError(psql: Program, connection: Connection) {
+async function collectPsqlError(psql: Program, connection: Connection) {
   await psql.stop();
   const { stderr, status } = await psql.ended;
   const code = /(?:ERROR|FATAL): {2}([0-9A-Z]{5}):/.exec(stderr)?.[1];

@@ -4,7 +4,7 @@ import type { RlpItem } from './rlp-write.ts';
 /** Converts a JSON-RPC field value to an RLP item. Throws a `ZodError` if the value is malformed. */
 export type FieldCodec = (value: unknown) => RlpItem;
 /** The JSON field names of a header, transaction or other object, each with its converter, in RLP list order. */
-export type Fields = readonly (readonly [name: string, codec: FieldCodec])[];
+export type FieldCodecs = readonly (readonly [name: string, codec: FieldCodec])[];
 
 const Data = z.string().regex(/^0x(?:[0-9a-f]{2})*$/i);
 const Quantity = z.string().regex(/^0x[0-9a-f]+$/i);
@@ -26,21 +26,22 @@ const encodeDataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).
 
 /** The codec converts an object to an RLP list of these fields. */
 export const createObjectCodec =
-  (fields: Fields): FieldCodec =>
+  (fields: FieldCodecs): FieldCodec =>
   (value) => {
     const object = z.record(z.string(), z.unknown()).parse(value);
     return fields.map(([name, codec]) => codec(object[name]));
   };
 
 export const createObjectListCodec =
-  (fields: Fields): FieldCodec =>
+  (fields: FieldCodecs): FieldCodec =>
   (value) =>
     Objects.parse(value).map(createObjectCodec(fields));
 
-const defineFields = (codec: FieldCodec, ...names: string[]): Fields => names.map((name) => [name, codec] as const);
+const defineFields = (codec: FieldCodec, ...names: string[]): FieldCodecs =>
+  names.map((name) => [name, codec] as const);
 
 /** Fields of every header, in the order of the yellow paper. */
-export const HEADER: Fields = [
+export const HEADER: FieldCodecs = [
   ...defineFields(
     convertHexDataToBytes,
     'parentHash',
@@ -56,36 +57,36 @@ export const HEADER: Fields = [
 ];
 
 /** Fields that London, Shanghai, Cancun and Prague have added, in order. */
-export const LATER_HEADER: Fields = [
+export const LATER_HEADER: FieldCodecs = [
   ...defineFields(convertHexQuantityToBytes, 'baseFeePerGas'),
   ...defineFields(convertHexDataToBytes, 'withdrawalsRoot'),
   ...defineFields(convertHexQuantityToBytes, 'blobGasUsed', 'excessBlobGas'),
   ...defineFields(convertHexDataToBytes, 'parentBeaconBlockRoot', 'requestsHash'),
 ];
 
-export const WITHDRAWAL: Fields = [
+export const WITHDRAWAL: FieldCodecs = [
   ...defineFields(convertHexQuantityToBytes, 'index', 'validatorIndex'),
   ...defineFields(convertHexDataToBytes, 'address'),
   ...defineFields(convertHexQuantityToBytes, 'amount'),
 ];
 
-const CALL: Fields = [
+const CALL: FieldCodecs = [
   ...defineFields(convertHexQuantityToBytes, 'gas'),
   ['to', encodeRecipient],
   ...defineFields(convertHexQuantityToBytes, 'value'),
   ...defineFields(convertHexDataToBytes, 'input'),
 ];
 const SIGNED = defineFields(convertHexQuantityToBytes, 'yParity', 'r', 's');
-const ACCESS: Fields = [
+const ACCESS: FieldCodecs = [
   ...defineFields(convertHexDataToBytes, 'address'),
   ...defineFields(encodeDataList, 'storageKeys'),
 ];
-const ACCESSES: Fields = [['accessList', createObjectListCodec(ACCESS)]];
-const FEES: Fields = [
+const ACCESSES: FieldCodecs = [['accessList', createObjectListCodec(ACCESS)]];
+const FEES: FieldCodecs = [
   ...defineFields(convertHexQuantityToBytes, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'),
   ...CALL,
 ];
-const AUTHORIZATION: Fields = [
+const AUTHORIZATION: FieldCodecs = [
   ...defineFields(convertHexQuantityToBytes, 'chainId'),
   ...defineFields(convertHexDataToBytes, 'address'),
   ...defineFields(convertHexQuantityToBytes, 'nonce'),
@@ -93,7 +94,7 @@ const AUTHORIZATION: Fields = [
 ];
 
 /** Fields by transaction type (EIP-2718). Type 0, which includes Quorum's private ones, has no type prefix. */
-export const TRANSACTIONS: Readonly<Record<number, Fields>> = {
+export const TRANSACTIONS: Readonly<Record<number, FieldCodecs>> = {
   0: [
     ...defineFields(convertHexQuantityToBytes, 'nonce', 'gasPrice'),
     ...CALL,

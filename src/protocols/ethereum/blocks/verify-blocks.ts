@@ -20,12 +20,12 @@ export interface BlockVerifier {
   problem(error: LedgerholdError, where?: { readonly block?: number; readonly offset?: number }): void;
   /** The first problem so far. */
   getFirstProblem(): ChainProblem | undefined;
-  report(): Findings;
+  report(): BlockFindings;
 }
 
 export type OnHeader = (bytes: Uint8Array, layout: BlockLayout) => void;
 
-export type Findings = Omit<ChainFileReport, 'file' | 'compression' | 'bytes' | 'seals'>;
+export type BlockFindings = Omit<ChainFileReport, 'file' | 'compression' | 'bytes' | 'seals'>;
 
 /** Caps the reported problems: in a file from another chain, every block has one. */
 const MAX_PROBLEMS = 16;
@@ -40,7 +40,7 @@ interface BlockSummary {
   readonly unclear: boolean;
 }
 
-type State = { -readonly [K in keyof Findings]: Findings[K] } & { previous: BlockSummary | undefined };
+type State = { -readonly [K in keyof BlockFindings]: BlockFindings[K] } & { previous: BlockSummary | undefined };
 
 /** `onHeader` is called for each readable header, and may throw `RlpInvalid`. */
 export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnHeader): BlockVerifier {

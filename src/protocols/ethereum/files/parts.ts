@@ -7,7 +7,7 @@ import { openDecompressed, streamRawFileBytes } from '../../../io/decompressed-f
 import { CompressionDamaged } from '../../../io/file-errors.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { ChainFileDamaged } from '../errors.ts';
-import type { Compression } from '../report.ts';
+import type { ChainFileCompression } from '../report.ts';
 import { isFileContentError } from '../verify-file.ts';
 import { type Checksums, isChecksumList, readChecksumList, withSha256 } from './checksums.ts';
 import { detectUnsupportedFileFormat, type FileFormat, OtherForm } from './other-formats.ts';
@@ -21,10 +21,10 @@ export interface InputFile {
 }
 
 /** One stream of blocks in an input file: the entire file, or one entry of a tar archive. */
-export interface Part {
+export interface FilePart {
   /** For a tar entry, the name has the form `archive.tar/file`. */
   readonly name: string;
-  readonly compression: Compression;
+  readonly compression: ChainFileCompression;
   /** Blocks in `geth export` format. Must be fully consumed before the next part is requested. */
   readonly blocks: AsyncIterable<Uint8Array>;
   /** Digest of a tar entry. Returns undefined until its blocks have been fully read. */
@@ -42,7 +42,7 @@ export async function* readBlockStreamsAndChecksumLists(
   stored: AsyncIterable<Uint8Array>,
   name: string,
   keccak: Keccak,
-): AsyncGenerator<Part | Checksums> {
+): AsyncGenerator<FilePart | Checksums> {
   const { compression, content } = await openDecompressedStream(stored);
   try {
     if (isTar(await content.peekAtMost(HEAD_BYTES))) yield* readTarEntries(content, name, compression, keccak);
@@ -61,9 +61,9 @@ export async function* readBlockStreamsAndChecksumLists(
 async function* readTarEntries(
   archive: ByteReader,
   name: string,
-  archiveCompression: Compression,
+  archiveCompression: ChainFileCompression,
   keccak: Keccak,
-): AsyncGenerator<Part | Checksums> {
+): AsyncGenerator<FilePart | Checksums> {
   let count = 0;
   for await (const packed of readTarFiles(archive)) {
     const { bytes, sha256 } = withSha256(packed.bytes);
@@ -95,7 +95,7 @@ async function* createFailingStream(error: unknown): AsyncGenerator<Uint8Array> 
 
 async function openDecompressedStream(
   source: AsyncIterable<Uint8Array>,
-): Promise<{ compression: Compression; content: ByteReader }> {
+): Promise<{ compression: ChainFileCompression; content: ByteReader }> {
   const stored = createByteReader(source, createTruncationError);
   const compression = detectBlockFileCompression(await stored.peekAtMost(MAGIC_BYTES));
   const bytes =
@@ -126,14 +126,14 @@ async function* rejectEmptyBzip2Streams(source: AsyncIterable<Uint8Array>): Asyn
 const createTruncationError = (offset: number, truncatedPartLabel: string): Error =>
   new ArchiveDamaged(`the tar archive ends after ${offset} bytes, inside ${truncatedPartLabel}`);
 
-const detectBlockFileCompression = (head: Buffer): Compression =>
+const detectBlockFileCompression = (head: Buffer): ChainFileCompression =>
   /^BZh[1-9]/.test(head.toString('latin1')) ? 'bzip2' : detectCompression(head);
 
 async function readBlocksOrChecksums(
   content: ByteReader,
   name: string,
   keccak: Keccak,
-): Promise<Pick<Part, 'blocks'> | Checksums> {
+): Promise<Pick<FilePart, 'blocks'> | Checksums> {
   const head = await content.peekAtMost(HEAD_BYTES);
   if (isChecksumList(head)) return readChecksumList(content, name);
   if (head.toString('hex', 0, ERA_MAGIC.length / 2) === ERA_MAGIC) {

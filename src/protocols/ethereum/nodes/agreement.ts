@@ -3,7 +3,7 @@ import {
   type BlockRef,
   ConsensusStalled,
   describeValidatorAnswer,
-  type Evidence,
+  type EndEvidence,
   NodeBehind,
   NodeUnavailable,
 } from '../../../core/chain/chain.ts';
@@ -41,7 +41,7 @@ export async function findHighestAgreedBlock(
   lowest: number,
   highest: number,
   props: AgreementProps,
-): Promise<Evidence> {
+): Promise<EndEvidence> {
   const { monitor, signal, maxLookback = 10_000, confirmations = 0 } = props;
   const head = await monitor.fetchHead(signal);
   const height = await fetchConfirmedHeight(head, monitor, confirmations, signal);
@@ -208,7 +208,7 @@ function raceWithAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<
 }
 
 /** Combines the answers that agree on the end block with the last answers of the other validators. */
-function buildAgreementEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
+function buildAgreementEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): EndEvidence {
   const agreeing = answers.filter(({ outcome }) => outcome === 'agrees');
   const others = poll
     .getLastAnswers()

@@ -1,4 +1,4 @@
-import { describeValidatorAnswer, type Evidence } from '../../../core/chain/chain.ts';
+import { describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
@@ -21,7 +21,7 @@ export async function findAgreedEndAndBacklog(
   lowest: number,
   highest: number,
   signal: AbortSignal = AbortSignal.any([]),
-): Promise<{ readonly evidence: Evidence; readonly backlog?: Backlog }> {
+): Promise<{ readonly evidence: EndEvidence; readonly backlog?: Backlog }> {
   const { monitor } = source;
   let evidence = await source.agree(lowest, highest, signal);
   const height = await source.fetchHeight(signal);
@@ -68,7 +68,7 @@ async function findDisagreeingValidators(source: ChainSource, number: number, si
 async function fetchTimeOfBlockAfterAgreedEnd(
   nodeWithNextBlock: ChainNode | undefined,
   monitor: ChainNode,
-  { end }: Evidence,
+  { end }: EndEvidence,
   signal: AbortSignal,
 ): Promise<Instant> {
   const next = await (nodeWithNextBlock &&

@@ -62,7 +62,7 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
     fetchFinalized: async (signal = createNeverAbortedSignal()) => await fetchFinalizedNumber(node, signal),
     fetchHashes: async (numbers, signal = createNeverAbortedSignal()) => await fetchBlockHashes(node, numbers, signal),
     async *streamBlocks(first, last, signal = createNeverAbortedSignal()) {
-      source ??= await detectClientAndOpenBlockSource(node, settings, first, signal);
+      source ??= await openBlockSource(node, settings, first, signal);
       yield* streamBlocksInOrder(source, first, last, signal);
     },
   };
@@ -71,7 +71,7 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
 const createNeverAbortedSignal = (): AbortSignal => new AbortController().signal;
 
 /** Detects the node's client, then tries each RPC method on the first block until one works. */
-async function detectClientAndOpenBlockSource(
+async function openBlockSource(
   node: NodeConnection,
   settings: ChainNodeSettings,
   firstBlockNumber: number,

@@ -1,4 +1,4 @@
-import type { Answer, BlockRef, Evidence, FileCompression } from '../../../core/chain/chain.ts';
+import type { Answer, BlockRef, EndEvidence, FileCompression } from '../../../core/chain/chain.ts';
 import type { SealCheck } from '../export-range.ts';
 import type { ChainNode } from './chain-node.ts';
 
@@ -21,7 +21,7 @@ export interface ChainSource {
    * The highest block from `lowest` to `highest` on which enough validators agree with the monitor, and the answer of
    * each node. Rejects with `ConsensusStalled`, or with `NodeBehind` if the monitor does not have block `lowest`.
    */
-  agree(lowest: number, highest: number, signal?: AbortSignal): Promise<Evidence>;
+  agree(lowest: number, highest: number, signal?: AbortSignal): Promise<EndEvidence>;
   /** Each validator's answer about a block, whether the monitor has it or not. */
   queryValidators(block: BlockRef, signal?: AbortSignal): Promise<readonly Answer[]>;
   /** The newest block of each of these validators. Leaves out those that do not answer. */

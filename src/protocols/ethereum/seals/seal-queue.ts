@@ -1,6 +1,6 @@
 import { createEmptyBlockLayout, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
 import { type BlockSeals, readSealsAndRecoverSigners, type SealTools } from './read-seals.ts';
-import { createSpareThreads, JOBS_PER_THREAD, type Job, type SpareThreadOptions } from './spare-threads.ts';
+import { createSpareThreads, JOBS_PER_THREAD, type SpareThreadOptions, type ThreadJob } from './spare-threads.ts';
 
 /**
  * Recovers the signers of headers in batches, in this thread and on spare cores. The callbacks run in the order of the
@@ -20,7 +20,7 @@ export interface SealTask {
   readonly isClique: boolean;
 }
 
-interface Batch extends Job<SealTask, readonly BlockSeals[]> {
+interface Batch extends ThreadJob<SealTask, readonly BlockSeals[]> {
   readonly callbacks: OnSeals[];
   bytes: number;
 }

@@ -9,7 +9,7 @@ export interface SpareThreadOptions {
   readonly spareCores: Int32Array;
 }
 
-export interface Job<Task, Result> {
+export interface ThreadJob<Task, Result> {
   readonly task: Task;
   result?: Result;
 }
@@ -17,7 +17,7 @@ export interface Job<Task, Result> {
 /** Threads on unused cores. Nobody waits for them: the caller does any job itself whose result it lacks. */
 export interface SpareThreads<Task, Result> {
   /** Gives the job to the least busy thread. False if all are busy. */
-  offer(job: Job<Task, Result>): boolean;
+  offer(job: ThreadJob<Task, Result>): boolean;
   /** Stores the results that have arrived in their jobs. Throws if a thread has died. */
   collect(): void;
   count(): number;
@@ -26,7 +26,7 @@ export interface SpareThreads<Task, Result> {
 interface Thread<Task, Result> {
   readonly worker: Worker;
   readonly port: MessagePort;
-  readonly jobs: Job<Task, Result>[];
+  readonly jobs: ThreadJob<Task, Result>[];
   hasAnswered: boolean;
 }
 

@@ -17,7 +17,7 @@ import {
   readHandshakeAddresses,
   readPauseFlagsAndHeight,
 } from './other-nodes.ts';
-import type { OtherNode } from './schema.ts';
+import type { OtherNodeConfig } from './schema.ts';
 
 /** One piece of evidence about a node that has the keys. `silenced`: the node runs, but is paused and may not send. */
 interface FenceObservation {
@@ -184,7 +184,7 @@ async function checkEarlierRestoreTargetIsFenced(
 /** Checks whether a node in the config is running with the old node's key. */
 async function checkNodeRunsWithOldKey(
   node: MultiChainNode,
-  holder: OtherNode,
+  holder: OtherNodeConfig,
   old: OldNode,
   ports: NodePorts,
 ): Promise<FenceObservation> {
@@ -216,8 +216,10 @@ interface NewNode {
 }
 
 /** Finds the node in the config that has this RPC URL, which comes from a backup set or a takeover record. */
-const findConfiguredNode = ({ replaces, standby, peers = [] }: MultiChainNode, rpcUrl: string): OtherNode | undefined =>
-  [replaces, standby, ...peers].find((each) => each?.rpc === rpcUrl);
+const findConfiguredNode = (
+  { replaces, standby, peers = [] }: MultiChainNode,
+  rpcUrl: string,
+): OtherNodeConfig | undefined => [replaces, standby, ...peers].find((each) => each?.rpc === rpcUrl);
 
 /**
  * Probes a URL that is not in the config. Sends no password, because anyone who can write to the vault could have
@@ -275,7 +277,7 @@ const checkRefusingEndpointIsNode = async (rpcUrl: string, ports: NodePorts): Pr
 /** Returns undefined if the replaced node is unreachable. */
 async function checkReplacedNodeCanSend(
   node: MultiChainNode,
-  replaced: OtherNode,
+  replaced: OtherNodeConfig,
   { identity }: OldNode,
   rpc: WalletRpc,
   ports: NodePorts,

@@ -2,13 +2,13 @@ import * as z from 'zod';
 import type { NodeName } from '../../../core/names.ts';
 import type { WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import type { OtherNode } from './schema.ts';
+import type { OtherNodeConfig } from './schema.ts';
 
 /** Builds the config of another node on the same blockchain. `name` is used only in messages. */
 export const copyNodeConfigWithEndpoint = (
   node: MultiChainNode,
   name: string,
-  { rpc, auth }: OtherNode,
+  { rpc, auth }: OtherNodeConfig,
 ): MultiChainNode => ({
   ...node,
   name: name as NodeName,

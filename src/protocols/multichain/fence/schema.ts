@@ -1,13 +1,13 @@
 import * as z from 'zod';
 import { endpointFields } from '../endpoint.ts';
 
-const OtherNode = z.strictObject(endpointFields);
-export type OtherNode = z.infer<typeof OtherNode>;
+const OtherNodeConfig = z.strictObject(endpointFields);
+export type OtherNodeConfig = z.infer<typeof OtherNodeConfig>;
 
 /** Config fields for the standby, and for the checks before a restore. */
 export const standbyFields = {
-  standby: OtherNode.optional().describe('A node with its mining paused that gets the same keys, to take over'),
-  replaces: OtherNode.optional().describe('During a restore: the old node, to see whether it can still send'),
+  standby: OtherNodeConfig.optional().describe('A node with its mining paused that gets the same keys, to take over'),
+  replaces: OtherNodeConfig.optional().describe('During a restore: the old node, to see whether it can still send'),
   lostBlock: z
     .string()
     .toLowerCase()
@@ -15,7 +15,7 @@ export const standbyFields = {
     .optional()
     .describe('During a restore: hash of the backup’s last block, if no surviving node has that block'),
   peers: z
-    .array(OtherNode)
+    .array(OtherNodeConfig)
     .min(1)
     .max(16)
     .optional()

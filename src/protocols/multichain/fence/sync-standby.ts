@@ -3,10 +3,10 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
 import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
 import {
-  type Comparison,
   compareChainsWaitingForCatchUp,
   describeChainComparison,
   FORK_CAUTION,
+  type HeightComparison,
   listAddressesWithMinePermission,
 } from '../chain.ts';
 import { ChainParameters } from '../document.ts';
@@ -96,7 +96,7 @@ async function copyToStandby(
 async function assertStandbyCaughtUp(
   { node, from, to }: StandbyPair,
   { signal }: LedgerCommandPorts,
-): Promise<Comparison> {
+): Promise<HeightComparison> {
   const comparison = await compareChainsWaitingForCatchUp(to, from, signal);
   if (comparison.state === 'level') return comparison;
   throw new StandbyOutOfStep(
@@ -105,7 +105,7 @@ async function assertStandbyCaughtUp(
   );
 }
 
-export const describeForkOrLagRemedy = ({ state }: Comparison): string =>
+export const describeForkOrLagRemedy = ({ state }: HeightComparison): string =>
   state === 'forked'
     ? `${FORK_CAUTION} If the node’s branch is the one to keep, stop the standby, and set it up in a new data folder.`
     : 'Check that it has peers (`getpeerinfo`) and an unlocked wallet, and wait until it has caught up.';

@@ -1,11 +1,11 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { createWalletRpc, type RpcNode, type WalletRpc } from '../rpc.ts';
+import { createWalletRpc, type MultiChainRpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { type Handshakes, readHandshakeAddresses, readPauseFlagsAndHeight } from './other-nodes.ts';
-import type { OtherNode } from './schema.ts';
+import type { OtherNodeConfig } from './schema.ts';
 
-export type TwinNode = RpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
+export type TwinNode = MultiChainRpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
 
 /** Short, so that an unreachable node does not delay a backup. */
 const RPC_TIMEOUT_MS = 5_000;
@@ -30,8 +30,8 @@ export async function findOwnAddressUsedByOtherActiveNode(
 
 /** Returns undefined if the config has no such node, or the node is unreachable. */
 async function tryReadIdentityAndPauseState(
-  node: RpcNode,
-  other: OtherNode | undefined,
+  node: MultiChainRpcNode,
+  other: OtherNodeConfig | undefined,
   ports: NodePorts,
 ): Promise<{ readonly identity: string; readonly isPaused: boolean } | undefined> {
   if (other === undefined || other.rpc === node.rpc) return undefined;

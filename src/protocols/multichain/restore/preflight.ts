@@ -20,10 +20,10 @@ import {
 } from '../health/risks.ts';
 import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { isEncrypted, isLocked, readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
+import { isEncrypted, isWalletLocked, readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
 import { SetBlockMissing, SurvivorAhead, SurvivorForked } from './errors.ts';
 
-export interface Preflight {
+export interface KeyRestorePreflight {
   /** Whether one of the set's keys may make blocks. */
   readonly canMine: boolean;
   /** Reasons why a longer chain may exist elsewhere. Empty if the node has caught up with every node it knows. */
@@ -35,7 +35,11 @@ export interface Preflight {
  * Checks that a node may get the keys of a set, and changes nothing. Rejects with `KeysOfOtherNode`, `OtherChain`,
  * `WalletLocked`, `SetBlockMissing`, `SurvivorAhead` or `SurvivorForked`.
  */
-export async function preflightRestore(node: MultiChainNode, set: KeysDocument, ports: NodePorts): Promise<Preflight> {
+export async function preflightRestore(
+  node: MultiChainNode,
+  set: KeysDocument,
+  ports: NodePorts,
+): Promise<KeyRestorePreflight> {
   const held = new Set(set.keys.map(({ address }) => address));
   const absent = (node.addresses ?? []).filter((address) => !held.has(address));
   if (absent.length > 0) throw new KeysOfOtherNode(node.name, absent);
@@ -45,10 +49,10 @@ export async function preflightRestore(node: MultiChainNode, set: KeysDocument, 
     throw new OtherChain(node.name, set.parameters['chain-name']);
   }
   const wallet = await readWalletInfoUnlessDamaged(rpc);
-  if (isLocked(wallet) && node.walletPassphrase === undefined) throw new WalletLocked(node.name);
+  if (isWalletLocked(wallet) && node.walletPassphrase === undefined) throw new WalletLocked(node.name);
   const chainWarnings = [
     ...(await assertNodeHasSetBlockUnlessLost(node, rpc, set, ports)),
-    ...(await assertNoPeerAheadAndListWarnings(node, rpc, ports)),
+    ...(await checkPeerHeights(node, rpc, ports)),
     ...(await compareWithOtherNodes(node, rpc, ports)),
   ];
   const miners = [...selectMiners(set.permissions), ...(await listAddressesWithMinePermission(rpc))];
@@ -96,11 +100,7 @@ async function assertNodeHasSetBlockUnlessLost(
  */
 const Peer = z.looseObject({ startingheight: z.int().default(0), synced_headers: z.int().default(-1) });
 
-async function assertNoPeerAheadAndListWarnings(
-  node: MultiChainNode,
-  rpc: WalletRpc,
-  { signal }: NodePorts,
-): Promise<string[]> {
+async function checkPeerHeights(node: MultiChainNode, rpc: WalletRpc, { signal }: NodePorts): Promise<string[]> {
   const peers = (await rpc.call('getpeerinfo', [], z.array(Peer))).filter((peer) => peer.startingheight >= 0);
   if (peers.length === 0) return ['it has no peer'];
   const otherHeight = Math.max(...peers.flatMap((peer) => [peer.startingheight, peer.synced_headers]));

@@ -8,7 +8,7 @@ import type { ReplicaConfig } from './schema.ts';
  * Runs `work` on a stopped node's files. Rejects with `ReplicaWoke` if the node ran in the meantime, even briefly. That
  * is detectable because a node writes to its log and databases as soon as it starts.
  */
-export async function runAndFailIfNodeRestarted<T>(
+export async function withRestartGuard<T>(
   { name }: MultiChainNode,
   state: ReplicaConfig,
   work: () => Promise<T>,

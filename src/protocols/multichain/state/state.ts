@@ -11,7 +11,7 @@ import { readAndCacheWalletAddresses } from './copied-wallet.ts';
 import { splitDataFolderIntoTarChunks } from './files.ts';
 import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
 import { assertReplicaRunsLocally, assertWalletUsableAfterRestart, createReplicaControls } from './replica.ts';
-import { runAndFailIfNodeRestarted } from './restart-guard.ts';
+import { withRestartGuard } from './restart-guard.ts';
 import type { ReplicaConfig } from './schema.ts';
 
 /** Returns the component that captures a stopped replica's data folder, or none if the config has no `state`. */
@@ -26,14 +26,14 @@ function createDataFolderComponent(node: MultiChainNode, state: ReplicaConfig): 
     onAws: { elsewhere: source },
     call: `stop ${node.name} (${state.stop}), copy ${state.folder}, start it again (${state.start})`,
     halts: createReplicaControls(node, state),
-    capture: (ports) => stopNodeAndCaptureDataFolder(node, state, ports),
+    capture: (ports) => captureDataFolder(node, state, ports),
   };
 }
 
 /** The response of `getinfo`. */
 const Info = z.looseObject({ version: z.string() });
 
-async function stopNodeAndCaptureDataFolder(
+async function captureDataFolder(
   node: MultiChainNode,
   state: ReplicaConfig,
   ports: LocalFetchPorts,
@@ -60,7 +60,7 @@ async function stopNodeAndCaptureDataFolder(
     return { artifact, own: ownedAddresses, record, copying: performance.now() - since };
   };
   const { value, milliseconds } = await ports.withServiceStopped(() =>
-    runAndFailIfNodeRestarted(node, state, archiveDataFolder),
+    withRestartGuard(node, state, archiveDataFolder),
   );
   const after = await rpc.call('getlastblockinfo', [], Block);
   return {

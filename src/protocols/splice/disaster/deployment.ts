@@ -6,12 +6,12 @@ export type Compose = NonNullable<Deployment['compose']>;
 export type Kubernetes = NonNullable<Deployment['kubernetes']>;
 
 /** One manual step: a title, and the commands to paste. */
-export interface Step {
+export interface ManualStep {
   readonly title: string;
   readonly lines: readonly string[];
 }
 
-export const formatSteps = (steps: readonly Step[]): string[] =>
+export const formatSteps = (steps: readonly ManualStep[]): string[] =>
   steps.flatMap(({ title, lines }, at) => [`${at + 1}. ${title}`, ...lines.map((line) => `     ${line}`), '']);
 
 /** The layout of Splice's bundle, used if the config does not say how the node is deployed. */

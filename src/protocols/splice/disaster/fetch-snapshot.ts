@@ -15,7 +15,7 @@ import {
   StatePruned,
 } from './errors.ts';
 
-export interface SnapshotRequest {
+export interface DataSnapshotRequest {
   /** The past time to get the participant's state for, exactly as the super validators announced it. */
   readonly at: string;
   /** Skips Splice's check that the participant's state at that time is settled. */
@@ -43,7 +43,7 @@ interface DumpHandlers<T> {
  */
 export async function downloadAndStoreSnapshot<T>(
   api: ValidatorApi,
-  request: SnapshotRequest,
+  request: DataSnapshotRequest,
   handlers: DumpHandlers<T>,
   ports: NodePorts,
   timing: RetryTiming = systemRetryTiming,
@@ -73,7 +73,7 @@ export async function downloadAndStoreSnapshot<T>(
   });
 }
 
-function buildSnapshotQuery({ at, isForced, migrationId }: SnapshotRequest): URLSearchParams {
+function buildSnapshotQuery({ at, isForced, migrationId }: DataSnapshotRequest): URLSearchParams {
   return new URLSearchParams({
     timestamp: at,
     ...(migrationId !== undefined && { migration_id: migrationId }),
@@ -112,7 +112,7 @@ const isRetryable = (response: HttpResponse): boolean =>
 async function diagnoseSnapshotFailure(
   api: ValidatorApi,
   endpoint: string,
-  { at }: SnapshotRequest,
+  { at }: DataSnapshotRequest,
   response: HttpResponse,
   http: Http,
   { signal }: NodePorts,

@@ -8,8 +8,8 @@ import {
   formatSteps,
   hasSponsorOptionInStartCommand,
   type Kubernetes,
+  type ManualStep,
   SPLICE_FOLDER,
-  type Step,
   wrapInComposeDir,
 } from './deployment.ts';
 import { PlaceSnapshotJson } from './json.ts';
@@ -77,7 +77,7 @@ function buildMigrationSteps(
   record: SnapshotRecord,
   file: string,
   { formatCommand }: LedgerCommandPorts,
-): Step[] {
+): ManualStep[] {
   const { compose, kubernetes } = deployment ?? {};
   const removeSnapshotCommand = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
   const steps =
@@ -105,7 +105,7 @@ function buildComposeMigrationSteps(
   record: SnapshotRecord,
   file: string,
   removeSnapshotCommand: string,
-): Step[] {
+): ManualStep[] {
   const { migrationId } = record;
   const validator = 'docker compose exec -T validator';
   const usual = hasSponsorOptionInStartCommand(compose)
@@ -141,7 +141,7 @@ function buildKubernetesMigrationSteps(
   record: SnapshotRecord,
   file: string,
   removeSnapshotCommand: string,
-): Step[] {
+): ManualStep[] {
   const { migrationId } = record;
   const name = kubernetes.deployments.find((each) => each.includes('validator')) ?? 'validator-app';
   const app = quoteShellArg(`deployment/${name}`);

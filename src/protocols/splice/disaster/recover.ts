@@ -15,9 +15,9 @@ import {
   hasOption,
   hasSponsorOptionInStartCommand,
   type Kubernetes,
+  type ManualStep,
   parsePartyHint,
   SPLICE_FOLDER,
-  type Step,
   wrapInComposeDir,
 } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
@@ -210,7 +210,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
   return { code: 'READY_TO_ONBOARD', data, text };
 }
 
-function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
+function buildRecoverySteps(node: SpliceNode, recovery: Recovery): ManualStep[] {
   const { compose, kubernetes } = node.deployment ?? {};
   const name = parseParticipantId(recovery.taken.id).name;
   const removeCommand = `rm ${quoteShellPath(recovery.file)}`;
@@ -235,7 +235,7 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
 }
 
 interface DeploymentRecoverySteps {
-  readonly before: readonly Step[];
+  readonly before: readonly ManualStep[];
   /** Text for the title of the step that removes the unencrypted keys: what to do before running its commands. */
   readonly first: string;
   readonly forget: readonly string[];

@@ -33,7 +33,7 @@ export const rollForward: LedgerCommand<SpliceNode> = {
   run: async (node, ports) => {
     const seconds = parseWatchSeconds(ports.options['watch']);
     const optionValue = parseSuccessorId(ports.options['successor']);
-    const version = await fetchVersionAndRejectIfTooOld(node, ports);
+    const version = await fetchSupportedVersion(node, ports);
     const announced = await fetchAnnouncedSuccessor(node, ports);
     const successor = optionValue ?? announced.successor;
     const caughtUp = await waitAndCheckNoNewEvents(ports, seconds, successor);
@@ -138,7 +138,7 @@ function buildRollForwardSteps(currentSynchronizerId: string | undefined, succes
 }
 
 /** Rejects with `TooOldToRollForward` before Splice 0.6.2. Resolves to undefined if the version is unknown. */
-async function fetchVersionAndRejectIfTooOld(
+async function fetchSupportedVersion(
   { identities: { url } }: SpliceNode,
   { http, signal }: LedgerCommandPorts,
 ): Promise<string | undefined> {

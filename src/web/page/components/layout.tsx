@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useState } from 'preact/hooks';
-import type { NodeActivityJson, ProblemJson, Snapshot } from '../../../features/console/contract.ts';
+import type { CachedView, NodeActivityJson, ProblemJson } from '../../../features/console/contract.ts';
 import { linkTo, route } from '../route.ts';
 import { isOutOfTouch, now, type Resource, state } from '../store.ts';
 import { Icon } from './icon.tsx';
@@ -53,12 +53,12 @@ export function Panel({ title, basis, tools, command, children }: PanelProps) {
         <div class="buttons">{tools}</div>
       </div>
       <div class="panel-body">{children}</div>
-      {command !== undefined && <Command text={command} />}
+      {command !== undefined && <Snippet text={command} />}
     </section>
   );
 }
 
-export function Command({ text }: { text: string }) {
+export function Snippet({ text }: { text: string }) {
   const [isCopied, setCopied] = useState(false);
   const copy = async () => {
     await navigator.clipboard.writeText(text);
@@ -116,7 +116,7 @@ export const Loading = ({ text = 'Loading' }: { text?: string }) => (
 );
 
 interface LoadedProps<Data> {
-  view: Resource<Snapshot<Data>>;
+  view: Resource<CachedView<Data>>;
   /** For what is not polled, and so cannot go stale. */
   isStatic?: boolean;
   loadingText?: string;

@@ -1,8 +1,8 @@
 import type { HealthFinding } from '../../../core/findings.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { state, useView } from '../store.ts';
-import { Command, Panel } from './layout.tsx';
-import { Sentence, Status } from './text.tsx';
+import { Panel, Snippet } from './layout.tsx';
+import { Badge, Sentence } from './text.tsx';
 
 const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
 
@@ -29,9 +29,9 @@ function Problem({ finding: { severity, subject, message, remedy = '', alarm, ru
   return (
     <li>
       {alarm === undefined ? (
-        <Status tone={severity}>{SEVERITY_LABELS[severity]}</Status>
+        <Badge tone={severity}>{SEVERITY_LABELS[severity]}</Badge>
       ) : (
-        <Status tone="fail">Alarm</Status>
+        <Badge tone="fail">Alarm</Badge>
       )}
       <div>
         <div class="problem-head">
@@ -50,7 +50,7 @@ function Problem({ finding: { severity, subject, message, remedy = '', alarm, ru
           </div>
         )}
         {[...commands].filter(isSingleCommand).map((command) => (
-          <Command key={command} text={command} />
+          <Snippet key={command} text={command} />
         ))}
       </div>
     </li>

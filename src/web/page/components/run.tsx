@@ -4,7 +4,7 @@ import { formatDuration, formatNumber, formatPercent, formatPosition } from '../
 import { now } from '../store.ts';
 import { Panel } from './layout.tsx';
 import { Table } from './table.tsx';
-import { Ago, Basis, Note, Status, Text } from './text.tsx';
+import { Ago, Badge, Basis, Note, Text } from './text.tsx';
 
 export const Meter = ({ fraction, label, tone }: { fraction: number; label: string; tone?: string }) => (
   <div class={`meter ${tone ?? ''}`} role="img" aria-label={label}>
@@ -15,13 +15,13 @@ export const Meter = ({ fraction, label, tone }: { fraction: number; label: stri
 type RunState = 'running' | 'failed' | 'sealed';
 
 function Unfinished({ state, hasStarted }: { state: RunState; hasStarted: boolean }) {
-  if (state === 'sealed') return <Status tone="fail">Its receipt cannot be read</Status>;
+  if (state === 'sealed') return <Badge tone="fail">Its receipt cannot be read</Badge>;
   if (state === 'running') return <Note>Waiting</Note>;
-  return hasStarted ? <Status tone="fail">Started, but did not finish</Status> : <Note>Not captured</Note>;
+  return hasStarted ? <Badge tone="fail">Started, but did not finish</Badge> : <Note>Not captured</Note>;
 }
 
 /** The captures of a run on one time axis, each with the position that it has read. */
-export function Timeline({ captures, state }: { captures: readonly CaptureJson[]; state: RunState }) {
+export function CaptureTimeline({ captures, state }: { captures: readonly CaptureJson[]; state: RunState }) {
   const isLive = state === 'running';
   const spans = captures
     .map((capture) => {
@@ -91,9 +91,9 @@ export function Timeline({ captures, state }: { captures: readonly CaptureJson[]
 function Position({ reading }: { reading: CaptureJson['reading'] }) {
   if (reading?.status === 'unknown') {
     return (
-      <Status tone="unknown">
+      <Badge tone="unknown">
         <Text text={reading.reason} />
-      </Status>
+      </Badge>
     );
   }
   if (reading === null || reading.counters.length === 0) return <>–</>;
@@ -128,7 +128,7 @@ function ChainProgress({ blocks, isLive }: { blocks: RunJson['blocks']; isLive: 
 }
 
 export function RunSteps({ run, isChain, state }: { run: RunJson; isChain: boolean; state: RunState }) {
-  if (!isChain) return run.captures.length === 0 ? null : <Timeline captures={run.captures} state={state} />;
+  if (!isChain) return run.captures.length === 0 ? null : <CaptureTimeline captures={run.captures} state={state} />;
   return (
     <div class="padded">
       <ChainProgress blocks={run.blocks} isLive={state === 'running'} />
@@ -139,9 +139,9 @@ export function RunSteps({ run, isChain, state }: { run: RunJson; isChain: boole
 export function RunPanel({ node: { run, isChain } }: { node: NodeActivityJson }) {
   if (run === null) return null;
   const started = (
-    <Status tone="active">
+    <Badge tone="active">
       Started <Ago at={run.since} />
-    </Status>
+    </Badge>
   );
   return (
     <Panel title="Backup in progress" basis={<Basis kind="recorded" />} tools={started}>

@@ -42,7 +42,7 @@ export const Sentence = ({ text }: { text: string }) => (
   </p>
 );
 
-export const Status = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => (
+export const Badge = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => (
   <span class={`status ${tone}`}>
     <Icon name={tone} />
     <span>{children}</span>
@@ -65,7 +65,7 @@ export const When = ({ at }: { at: string }) => (
   </>
 );
 
-export const Digest = ({ value }: { value: string }) => (
+export const Hash = ({ value }: { value: string }) => (
   <code class="plain" title={value}>
     {value.slice(0, 12)}…
   </code>
@@ -104,13 +104,13 @@ const CONFIRMATION_TONES = { good: 'ok', stale: 'warn', bad: 'fail', never: 'unk
 
 /** One thing that was read, restored or decrypted, as the checks have judged it. */
 export const Confirmed = ({ value: { state: judged, text } }: { value: Confirmation }) => (
-  <Status tone={CONFIRMATION_TONES[judged]}>
+  <Badge tone={CONFIRMATION_TONES[judged]}>
     <Text text={capitalize(text)} />
-  </Status>
+  </Badge>
 );
 
 export function VerificationBasis({ verification }: { verification: VerificationJson }) {
-  if (verification.status === 'violated') return <Status tone="fail">Failed verification</Status>;
+  if (verification.status === 'violated') return <Badge tone="fail">Failed verification</Badge>;
   return <Basis kind={verification.status === 'proven' ? 'verified' : 'unknown'} at={verification.at} />;
 }
 

@@ -2,13 +2,13 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
-import { Timeline } from '../components/run.tsx';
+import { CaptureTimeline } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Basis, Note, Sentence, Status, Text, When } from '../components/text.tsx';
+import { Badge, Basis, Note, Sentence, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPosition } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
-import { Consistency, Evidence, Retention } from './backups.tsx';
+import { CheckCell, Consistency, RetentionCell } from './backups.tsx';
 
 type Backup = ViewData<'backup'>;
 type Comparison = Backup['positions']['comparisons'][number];
@@ -26,7 +26,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
       <Loaded view={view}>
         {(backup) => (
           <>
-            <Panel title="Summary" basis={<Evidence backup={backup} />} command={backup.commands.verify}>
+            <Panel title="Summary" basis={<CheckCell backup={backup} />} command={backup.commands.verify}>
               <Facts>
                 <Fact label="Finished">
                   <When at={backup.sealedAt} />
@@ -40,12 +40,12 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 </Fact>
                 <Fact label="Size">{formatBytes(backup.bytes)}</Fact>
                 <Fact label="Retention">
-                  <Retention backup={backup} />
+                  <RetentionCell backup={backup} />
                 </Fact>
               </Facts>
             </Panel>
             <Panel title="Captures" basis={<Basis kind="recorded" />} command={backup.commands.show}>
-              <Timeline captures={backup.captures} state="sealed" />
+              <CaptureTimeline captures={backup.captures} state="sealed" />
             </Panel>
             <Panel title="Positions" basis={<Basis kind="recorded" />} command={backup.commands.show}>
               <Positions backup={backup} />
@@ -91,8 +91,8 @@ function Positions({ backup: { positions } }: { backup: Backup }) {
   const result = ({ difference, unit }: Comparison) => {
     const distance = difference.replace('-', '');
     const gap = unit === 'microseconds' ? formatDuration(Number(distance) / 1e6) : formatPosition(distance, unit);
-    if (Number(difference) > 0) return <Status tone="fail">The reader is {gap} ahead</Status>;
-    return <Status tone="good">Fits: {distance === '0' ? 'equal' : `the reader is ${gap} behind`}</Status>;
+    if (Number(difference) > 0) return <Badge tone="fail">The reader is {gap} ahead</Badge>;
+    return <Badge tone="good">Fits: {distance === '0' ? 'equal' : `the reader is ${gap} behind`}</Badge>;
   };
   return (
     <>

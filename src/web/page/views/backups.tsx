@@ -9,7 +9,7 @@ import { Empty, Loaded, NodePage, Panel, ProblemNotice } from '../components/lay
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Confirmed, capitalize, Note, SIGNATURE_FAULTS, Status, Text, When } from '../components/text.tsx';
+import { Badge, Confirmed, capitalize, Note, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
 import { formatNumber } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
@@ -128,7 +128,7 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
     cell: (row) =>
       'problem' in row ? (
         <>
-          <Status tone="fail">Unreadable</Status>
+          <Badge tone="fail">Unreadable</Badge>
           <Note>
             <Text text={`${row.problem.message}. ${row.problem.remedy}`} />
           </Note>
@@ -139,34 +139,43 @@ const listColumns = (node: string, decisions: Decisions | undefined): Column<Row
   },
   {
     title: 'Evidence',
-    cell: ifReadable((backup) => (backup.expiredBecause === null ? <Evidence backup={backup} /> : '–')),
+    cell: ifReadable((backup) => (backup.expiredBecause === null ? <CheckCell backup={backup} /> : '–')),
   },
-  { title: 'Retention', cell: ifReadable((backup) => <Retention backup={backup} decision={decisions?.[backup.id]} />) },
+  {
+    title: 'Retention',
+    cell: ifReadable((backup) => <RetentionCell backup={backup} decision={decisions?.[backup.id]} />),
+  },
   { title: 'Size', kind: 'number', cell: ifReadable(({ bytes }) => formatBytes(bytes)) },
 ];
 
 export function Consistency({ backup: { verdict, lacksIdentities } }: { backup: BackupSummary }) {
   return (
     <>
-      {verdict === 'proven' && <Status tone="good">Fits together</Status>}
-      {verdict === 'unknown' && <Status tone="warn">Not known to fit</Status>}
-      {verdict === 'violated' && <Status tone="fail">Does not fit</Status>}
+      {verdict === 'proven' && <Badge tone="good">Fits together</Badge>}
+      {verdict === 'unknown' && <Badge tone="warn">Not known to fit</Badge>}
+      {verdict === 'violated' && <Badge tone="fail">Does not fit</Badge>}
       {lacksIdentities && (
         <Note>
-          <Status tone="warn">Without identities</Status>
+          <Badge tone="warn">Without identities</Badge>
         </Note>
       )}
     </>
   );
 }
 
-export function Evidence({ backup: { signature, read } }: { backup: BackupSummary }) {
+export function CheckCell({ backup: { signature, read } }: { backup: BackupSummary }) {
   const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
-  if (fault !== undefined) return <Status tone={fault[0]}>{fault[1]}</Status>;
+  if (fault !== undefined) return <Badge tone={fault[0]}>{fault[1]}</Badge>;
   return <Confirmed value={read} />;
 }
 
-export function Retention({ backup, decision }: { backup: BackupSummary; decision?: Decisions[string] | undefined }) {
+export function RetentionCell({
+  backup,
+  decision,
+}: {
+  backup: BackupSummary;
+  decision?: Decisions[string] | undefined;
+}) {
   const { expiredBecause } = backup;
   const kept = decision?.keep === false ? 'expires next' : 'kept';
   return (

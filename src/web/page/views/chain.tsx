@@ -8,7 +8,7 @@ import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../componen
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, Confirmed, Digest, Note, Sentence, Status, Text, When } from '../components/text.tsx';
+import { Ago, Badge, Basis, Confirmed, Hash, Note, Sentence, Text, When } from '../components/text.tsx';
 import { formatFrequency, formatNumber, formatTime } from '../format.ts';
 import { isAllowed, isViewer, startAction, useView } from '../store.ts';
 import { BackUpButton } from './backups.tsx';
@@ -90,10 +90,10 @@ function Coverage({ chain }: { chain: Chain }) {
           <When at={sealedAt} />
         </Fact>
         <Fact label="Newest block">
-          <Digest value={head.hash} />
+          <Hash value={head.hash} />
         </Fact>
         <Fact label="Left out by that backup">
-          {missing === 0 ? 'Nothing' : <Status tone="warn">{formatNumber(missing)} blocks</Status>}
+          {missing === 0 ? 'Nothing' : <Badge tone="warn">{formatNumber(missing)} blocks</Badge>}
           <Note>
             <Text text={backlog?.causes.join('; ') ?? ''} />
           </Note>
@@ -213,14 +213,14 @@ function Validators({ chain }: { chain: Chain }) {
             title: 'Answer',
             cell: ({ outcome, detail = '' }) => (
               <>
-                <Status tone={ANSWERS[outcome][0]}>{ANSWERS[outcome][1]}</Status>
+                <Badge tone={ANSWERS[outcome][0]}>{ANSWERS[outcome][1]}</Badge>
                 <Note>
                   <Text text={detail} />
                 </Note>
               </>
             ),
           },
-          { title: 'Block hash', cell: ({ hash }) => (hash === null ? '–' : <Digest value={hash} />) },
+          { title: 'Block hash', cell: ({ hash }) => (hash === null ? '–' : <Hash value={hash} />) },
         ]}
       />
     </Panel>
@@ -259,7 +259,7 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
                   <strong>
                     {formatNumber(first)} to {formatNumber(last)}
                   </strong>{' '}
-                  {!isCanonical && <Status tone="warn">Replaced by a reorganisation</Status>}
+                  {!isCanonical && <Badge tone="warn">Replaced by a reorganisation</Badge>}
                   <Note>
                     <Text text={name} />
                   </Note>
@@ -267,7 +267,7 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
               ),
             },
             { title: 'Exported', cell: ({ exportedAt }) => <When at={exportedAt} /> },
-            { title: 'SHA-256', cell: ({ sha256 }) => <Digest value={sha256} /> },
+            { title: 'SHA-256', cell: ({ sha256 }) => <Hash value={sha256} /> },
             { title: 'Transactions', kind: 'number', cell: ({ transactions }) => formatNumber(transactions) },
             { title: 'Size', kind: 'number', cell: ({ bytes }) => formatBytes(bytes) },
             !isViewer() && {

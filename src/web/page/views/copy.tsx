@@ -2,12 +2,12 @@ import { useState } from 'preact/hooks';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
-import { Command, Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
+import { Empty, Fact, Facts, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, Note, Status, Text, VerificationBasis, When } from '../components/text.tsx';
+import { Ago, Badge, Basis, Note, Text, VerificationBasis, When } from '../components/text.tsx';
 import { formatNumber } from '../format.ts';
 import { isAllowed, startAction, state, useView } from '../store.ts';
-import { Backlog, Faults, formatDestination, formatTotals, MemberState } from './members.tsx';
+import { Faults, formatDestination, formatTotals, MemberBacklog, MemberState } from './members.tsx';
 
 type Copy = ViewData<'copy'>;
 type OwnStatus = NonNullable<Copy['status']>;
@@ -25,7 +25,7 @@ export function CopyView() {
               {status !== null && <Faults member={status} />}
               {next !== null && (
                 <Notice tone={needsAttention ? 'warn' : 'info'} title={next.text}>
-                  {next.command !== null && <Command text={next.command} />}
+                  {next.command !== null && <Snippet text={next.command} />}
                 </Notice>
               )}
               {isRegistered && <Deliveries status={status} command={copy.commands.status} />}
@@ -63,7 +63,7 @@ function Deliveries({ status, command }: { status: OwnStatus; command: string })
       )}
     </>
   );
-  const checkResult = check?.faults.length === 0 ? 'Passed' : <Status tone="fail">Failed</Status>;
+  const checkResult = check?.faults.length === 0 ? 'Passed' : <Badge tone="fail">Failed</Badge>;
   return (
     <Panel title="Deliveries" basis={<Basis kind="recorded" />} tools={tools} command={command}>
       <Facts>
@@ -74,10 +74,10 @@ function Deliveries({ status, command }: { status: OwnStatus; command: string })
           <Text text={formatDestination(destination)} />
         </Fact>
         <Fact label="Last check">
-          {checkWanted || check === null ? <Status tone="active">Waiting</Status> : checkResult}
+          {checkWanted || check === null ? <Badge tone="active">Waiting</Badge> : checkResult}
           <Note>{check !== null && <Ago at={check.at} />}</Note>
         </Fact>
-        <Fact label="Backlog">{status.state === 'left' ? '–' : <Backlog {...status} />}</Fact>
+        <Fact label="Backlog">{status.state === 'left' ? '–' : <MemberBacklog {...status} />}</Fact>
         <Fact label="Delivered">
           {formatTotals(totals)}
           <Note>{lastReceiptAt !== null && <Ago at={lastReceiptAt} />}</Note>
@@ -99,9 +99,7 @@ function Verification({ copy: { verification, commands } }: { copy: Copy }) {
       command={commands.verify}
     >
       <div class="padded">
-        {verification !== null && (
-          <Status tone={VERIFICATION_TONES[verification.status]}>{verification.message}</Status>
-        )}
+        {verification !== null && <Badge tone={VERIFICATION_TONES[verification.status]}>{verification.message}</Badge>}
         <p class="muted">
           Everything else on this page is the operator’s word. Verifying reads every file in your bucket, and checks it
           against the operator’s public key.{' '}

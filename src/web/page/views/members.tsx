@@ -2,11 +2,11 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton } from '../components/buttons.tsx';
-import { Command, Empty, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
+import { Empty, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, Note, Sentence, Status, Text } from '../components/text.tsx';
+import { Ago, Badge, Basis, Note, Sentence, Text } from '../components/text.tsx';
 import { formatDuration, formatNumber } from '../format.ts';
 import { isAllowed, startAction, useView } from '../store.ts';
 import { AddMemberButton } from './add-member.tsx';
@@ -81,7 +81,7 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
         title: 'State',
         cell: (member) => (
           <>
-            {member.isDisabled ? <Status tone="neutral">Disabled in the config</Status> : <MemberState {...member} />}
+            {member.isDisabled ? <Badge tone="neutral">Disabled in the config</Badge> : <MemberState {...member} />}
             <Note>
               {member.check === null ? (
                 'never checked'
@@ -100,7 +100,7 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
           </>
         ),
       },
-      { title: 'Backlog', cell: (member) => (member.state === 'left' ? '–' : <Backlog {...member} />) },
+      { title: 'Backlog', cell: (member) => (member.state === 'left' ? '–' : <MemberBacklog {...member} />) },
       {
         title: 'Delivered',
         kind: 'wide',
@@ -112,7 +112,7 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
                 <summary>
                   last receipt <Ago at={lastReceiptAt} />
                 </summary>
-                <Command text={receiptsCommand} />
+                <Snippet text={receiptsCommand} />
               </details>
             )}
           </>
@@ -142,10 +142,10 @@ const STATES = {
 } as const;
 
 export const MemberState = ({ state }: Pick<Member, 'state'>) => (
-  <Status tone={STATES[state][0]}>{STATES[state][1]}</Status>
+  <Badge tone={STATES[state][0]}>{STATES[state][1]}</Badge>
 );
 
-export function Backlog({
+export function MemberBacklog({
   behind,
   progress,
   estimateSeconds,

@@ -8,7 +8,7 @@ import { Empty, Loaded, Page, Panel } from '../components/layout.tsx';
 import { Problems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, Confirmed, capitalize, Note, Sentence, Status, Text, type Tone } from '../components/text.tsx';
+import { Ago, Badge, Basis, Confirmed, capitalize, Note, Sentence, Text, type Tone } from '../components/text.tsx';
 import { formatAge, formatNumber } from '../format.ts';
 import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
@@ -155,7 +155,7 @@ function Restorable({ recovery }: Pick<RecoveryProps, 'recovery'>) {
   const { restorable = 'unknown', backup, reason } = recovery ?? { reason: 'not in the config' };
   return (
     <>
-      <Status tone={recovery === undefined ? 'unknown' : getTone(recovery)}>{capitalize(restorable)}</Status>
+      <Badge tone={recovery === undefined ? 'unknown' : getTone(recovery)}>{capitalize(restorable)}</Badge>
       {backup !== undefined && <Note>from {backup}</Note>}
       {reason !== undefined && (
         <Note>
@@ -208,7 +208,7 @@ function Schedule({ activity, recovery, everySeconds }: ScheduleProps) {
   if (activity.run !== null) {
     return (
       <a href={linkToNode(activity)}>
-        <Status tone="active">Running now</Status>
+        <Badge tone="active">Running now</Badge>
       </a>
     );
   }

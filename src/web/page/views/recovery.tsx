@@ -1,9 +1,9 @@
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
-import { Command, Empty, Loaded, NodePage, Notice, Panel } from '../components/layout.tsx';
+import { Empty, Loaded, NodePage, Notice, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Basis, capitalize, Note, Sentence, SIGNATURE_FAULTS, Status, Text, When } from '../components/text.tsx';
+import { Badge, Basis, capitalize, Note, Sentence, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPercent, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 
@@ -26,7 +26,7 @@ function NodeRecovery({ node }: { node: string }) {
               {steps.map(({ text, command }) => (
                 <li key={command}>
                   {text}
-                  <Command text={command} />
+                  <Snippet text={command} />
                 </li>
               ))}
             </ol>
@@ -55,13 +55,13 @@ function NodeRecovery({ node }: { node: string }) {
 }
 
 function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }) {
-  if (outcome === 'passed') return <Status tone={signature === 'good' ? 'ok' : 'good'}>Passed</Status>;
-  return outcome === 'failed' ? <Status tone="fail">Failed</Status> : <Status tone="unknown">Inconclusive</Status>;
+  if (outcome === 'passed') return <Badge tone={signature === 'good' ? 'ok' : 'good'}>Passed</Badge>;
+  return outcome === 'failed' ? <Badge tone="fail">Failed</Badge> : <Badge tone="unknown">Inconclusive</Badge>;
 }
 
 function TestBasis({ test: { signature } }: { test: RestoreTestJson }) {
   const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
-  if (fault !== undefined) return <Status tone={fault[0]}>{fault[1]}</Status>;
+  if (fault !== undefined) return <Badge tone={fault[0]}>{fault[1]}</Badge>;
   return <Basis kind={signature === 'good' ? 'verified' : 'recorded'} />;
 }
 

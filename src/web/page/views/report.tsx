@@ -2,9 +2,9 @@ import { useState } from 'preact/hooks';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { type Query, saveFile } from '../api.ts';
 import { Icon } from '../components/icon.tsx';
-import { Command, Empty, Loaded, Page, Panel } from '../components/layout.tsx';
+import { Empty, Loaded, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Basis, Digest, Note, Sentence, Status, Text } from '../components/text.tsx';
+import { Ago, Badge, Basis, Hash, Note, Sentence, Text } from '../components/text.tsx';
 import { formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 
@@ -60,7 +60,7 @@ export function ReportView() {
             <Panel title="For an auditor">
               <div class="padded">
                 <p>This command writes the report and its JSON. With the config, it also signs them.</p>
-                <Command text={command} />
+                <Snippet text={command} />
                 <strong>What the report cannot show</strong>
                 <ul>
                   {report.limits.map((limit) => (
@@ -78,7 +78,7 @@ export function ReportView() {
   );
 }
 
-const Result = ({ result }: Pick<Control, 'result'>) => <Status tone={RESULTS[result][0]}>{RESULTS[result][1]}</Status>;
+const Result = ({ result }: Pick<Control, 'result'>) => <Badge tone={RESULTS[result][0]}>{RESULTS[result][1]}</Badge>;
 
 const ControlPanel = ({ control: { title, criterion, result, rows } }: { control: Control }) => (
   <Panel title={title} basis={<Result result={result} />}>
@@ -121,7 +121,7 @@ const ControlPanel = ({ control: { title, criterion, result, rows } }: { control
               cell: ({ evidence }) =>
                 evidence.map(({ key, sha256 }) => (
                   <Note key={key}>
-                    {key} <Digest value={sha256} />
+                    {key} <Hash value={sha256} />
                   </Note>
                 )),
             },

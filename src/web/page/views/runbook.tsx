@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { Command, Loaded, Page } from '../components/layout.tsx';
+import { Loaded, Page, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
@@ -23,7 +23,7 @@ const BLOCK =
 /** Renders the little Markdown that runbooks use. It builds elements, never HTML. */
 function renderBlocks(markdown: string): ComponentChildren {
   return Array.from(markdown.matchAll(BLOCK), ([, command, heading, table, list, paragraph = ''], n) => {
-    if (command !== undefined) return <Command key={n} text={command} />;
+    if (command !== undefined) return <Snippet key={n} text={command} />;
     if (heading !== undefined) return <h2 key={n}>{heading}</h2>;
     if (table !== undefined) return renderTable(table);
     if (list === undefined) return <p key={n}>{renderInline(paragraph)}</p>;

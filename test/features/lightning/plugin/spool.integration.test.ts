@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { sendReportAndDrainSpool } from '../../../../src/features/lightning/plugin/open-replica.ts';
+import { synchronizeReplica } from '../../../../src/features/lightning/plugin/open-replica.ts';
 import { getSpoolFolder, readSpoolSummary } from '../../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolPolicy } from '../../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
@@ -37,7 +37,7 @@ describe('a node that may run without its replica', () => {
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => ({ folder, replica: 'its pin', policy }), isCompared);
       const open = async (_life: unknown, report: NodeReport) =>
-        sendReportAndDrainSpool(await current.connect(), spooling, report);
+        synchronizeReplica(await current.connect(), spooling, report);
       worker = startInProcessWorker({ open, pause: () => sleep(1), spooling });
       return worker;
     };

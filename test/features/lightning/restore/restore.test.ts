@@ -10,7 +10,10 @@ import {
   type RestoreSourceName,
   type SourceReport,
 } from '../../../../src/features/lightning/restore/decide.ts';
-import { type RestoreOptions, restoreNewestDatabase } from '../../../../src/features/lightning/restore/restore.ts';
+import {
+  type LightningRestoreOptions,
+  restoreNewestDatabase,
+} from '../../../../src/features/lightning/restore/restore.ts';
 
 describe('the state that may be restored', () => {
   const anywhere = fc.oneof(
@@ -84,7 +87,7 @@ describe('an interrupted restore', () => {
       lost: [],
       to,
       saveLease: async () => {},
-    } as unknown as RestoreOptions);
+    } as unknown as LightningRestoreOptions);
   };
   const download = (version: number) => async (file: string) => {
     writeFileSync(file, 'database');

@@ -4,12 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
-import type { Link } from '../../../../src/features/lightning/vault/entry.ts';
+import type { EntryLink } from '../../../../src/features/lightning/vault/entry.ts';
 import { readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
-import {
-  shipWritesAndVerifyVault,
-  type VaultMaintenanceOptions,
-} from '../../../../src/features/lightning/vault/maintain.ts';
+import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/features/lightning/vault/maintain.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
 import { readLastVaultCheckResult } from '../../../../src/features/lightning/vault/report.ts';
 import { findShippingResumePoint } from '../../../../src/features/lightning/vault/resume.ts';
@@ -51,7 +48,7 @@ class Shipped implements Disposable {
   readonly here = new LogFixture();
   readonly warnings: string[] = [];
   now = new Date('2026-01-01T00:00:00Z');
-  newest: Link | undefined;
+  newest: EntryLink | undefined;
 
   async write(from: number, to: number): Promise<void> {
     await this.here.with(async (log) => {
@@ -64,7 +61,7 @@ class Shipped implements Disposable {
   }
 
   async keep(): Promise<void> {
-    this.newest = await shipWritesAndVerifyVault(this.#upkeep, this.newest);
+    this.newest = await maintainVault(this.#upkeep, this.newest);
   }
 
   /** As after a restart. */

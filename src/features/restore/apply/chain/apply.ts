@@ -57,7 +57,7 @@ export async function applyChainPlan(
 ): Promise<RestoredChain> {
   const { datadir } = options.places;
   const work = join(datadir, WORK_FOLDER);
-  await createDatadirAndClaimWorkFolder(datadir, work);
+  await claimDatadir(datadir, work);
   try {
     const restored = await restoreChain(
       { ...options, places: { ...options.places, binary }, work, client, records },
@@ -92,7 +92,7 @@ async function listFolderEntries(folder: string): Promise<string[]> {
 }
 
 /** Creating the work folder acts as a lock: if several restores start at the same time, only one continues. */
-async function createDatadirAndClaimWorkFolder(datadir: string, workFolder: string): Promise<void> {
+async function claimDatadir(datadir: string, workFolder: string): Promise<void> {
   try {
     // Not recursive: on a file system that allows no new folders, Node would try for ever.
     await mkdir(datadir, { mode: 0o700 }).catch((error) => {

@@ -6,13 +6,13 @@ import { toProblemError } from '../../../../protocols/ethereum/export-range.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { verifyChainFile } from '../../../../protocols/ethereum/verify-file.ts';
 import { readParentHash } from '../../../../vault/chain/replaced-blocks.ts';
-import type { Branch } from './survivors.ts';
+import type { BlockHashSource } from './survivors.ts';
 
 /**
  * Verifies a file of exported blocks, and reads it like a node that has the backup's blocks before its first. Rejects if
  * the file is damaged or empty, or if blocks are missing between the backup and the file.
  */
-export async function openBlockFile(path: string, backup: Branch): Promise<LiveNode> {
+export async function openBlockFile(path: string, backup: BlockHashSource): Promise<LiveNode> {
   const { problems, first, last } = await verifyChainFile(path, { rule: 'auto', keccak: await createKeccak256() });
   if (problems[0] !== undefined) throw toProblemError(problems[0]);
   if (first === undefined || last === undefined) throw new ChainBroken('the file has no blocks');

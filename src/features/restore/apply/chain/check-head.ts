@@ -16,7 +16,7 @@ const NAMES = { number: 'number', hash: 'hash', stateRoot: 'state root' } as con
  * Starts the client without connections to other nodes, asks for its newest block, checks that the state of this block is
  * there, and stops the client. Rejects with `RestoredChainDiffers` or `ClientFailed`.
  */
-export function startClientAndVerifyHead(
+export function verifyHeadWithClient(
   chain: ChainClient,
   expected: Omit<RestoredHead, 'client'>,
   usesRaftConsensus: boolean,

@@ -1,5 +1,6 @@
 import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
+import { succeeds } from '../../../../io/async/succeeds.ts';
 import type { ProgramEnd } from '../../../../io/process/program.ts';
 import { startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
@@ -21,11 +22,7 @@ export async function requireClientBinary(program: string, environment: NodeJS.P
   const folders = program.includes('/') ? [''] : (environment['PATH'] ?? '').split(delimiter);
   for (const folder of folders) {
     const path = folder === '' ? program : join(folder, program);
-    const executable = await access(path, constants.X_OK).then(
-      () => true,
-      () => false,
-    );
-    if (executable) return path;
+    if (await succeeds(access(path, constants.X_OK))) return path;
   }
   throw new ClientMissing(program);
 }

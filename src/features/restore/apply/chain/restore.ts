@@ -25,7 +25,7 @@ import { reportIfDamaged } from '../../../../vault/artifact.ts';
 import { createDamagedChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
-import { type RestoredHead, startClientAndVerifyHead } from './check-head.ts';
+import { type RestoredHead, verifyHeadWithClient } from './check-head.ts';
 import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { type ChainClient, importFile, initChain } from './client.ts';
 import { PrivateStateMissing } from './errors.ts';
@@ -82,7 +82,7 @@ export async function restoreChain(job: ChainRestore, runStep: RestoreStepRunner
   const privateState = await determinePrivateStateOutcome(prepared, runStep);
   return runStep('check the head', async () => {
     const expected = { ...getLastBlock(job.records), stateRoot: stateRoot ?? '' };
-    const head = await startClientAndVerifyHead(
+    const head = await verifyHeadWithClient(
       prepared,
       expected,
       isQuorumWithoutConsensusEngine(job.client, prepared.genesis),

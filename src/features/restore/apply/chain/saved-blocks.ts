@@ -3,6 +3,7 @@ import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { getErrorCode, LedgerholdError } from '../../../../core/errors.ts';
 import type { SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
+import { succeeds } from '../../../../io/async/succeeds.ts';
 import { getWriteRemedy } from '../../../../io/file-errors.ts';
 import { syncFolder, UNFINISHED_SUFFIX } from '../../../../io/system/replace-file.ts';
 import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
@@ -11,14 +12,14 @@ import { type ExpectedRange, verifyBlockStream, verifyRangeFile } from '../../..
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { FileNotWritten } from '../../../shared/new-file.ts';
-import type { Branch } from './survivors.ts';
+import type { BlockHashSource } from './survivors.ts';
 
 export interface SaveOptions extends Pick<BaseContext, 'report'> {
   /** The folder of the plan. */
   readonly folder: string;
   /** The chain's name, with which the files' names begin. */
   readonly node: string;
-  readonly backup: Branch;
+  readonly backup: BlockHashSource;
 }
 
 /** Lists the files that earlier plans saved from the restored branch: their survivor may be stopped or gone by now. */
@@ -80,7 +81,7 @@ async function saveBlocks(
 }
 
 /** Binary search: a branch that has one of the backup's blocks has all before it. */
-async function findFirstOwnBlock(branch: Branch, head: number, backup: Branch): Promise<number> {
+async function findFirstOwnBlock(branch: BlockHashSource, head: number, backup: BlockHashSource): Promise<number> {
   let shared = 0;
   let own = Math.min(head, await backup.readHead()) + 1;
   while (own - shared > 1) {
@@ -93,10 +94,7 @@ async function findFirstOwnBlock(branch: Branch, head: number, backup: Branch): 
 
 const hasBlocks = async (file: string, range: ExpectedRange): Promise<boolean> => {
   const keccak = await createKeccak256();
-  return verifyRangeFile(createReadStream(file), range, keccak).then(
-    () => true,
-    () => false,
-  );
+  return succeeds(verifyRangeFile(createReadStream(file), range, keccak));
 };
 
 /** The file is readable by all, because the client may run as another user. Blocks have no private payloads. */

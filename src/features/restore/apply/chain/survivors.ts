@@ -7,10 +7,10 @@ import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 
 /** The part of a node or a history that a comparison needs. */
-export type Branch = Pick<LiveNode, 'readHead' | 'readHash'>;
+export type BlockHashSource = Pick<LiveNode, 'readHead' | 'readHash'>;
 
 /** Gives access to the head and block hashes of a backed-up chain. `records` must be in order, from genesis on. */
-export function openHistoryBranch(vault: Vault, records: readonly ChainRecord[]): Branch {
+export function openHistoryBranch(vault: Vault, records: readonly ChainRecord[]): BlockHashSource {
   return {
     readHead: async () => getEndBlock(records.at(-1))?.number ?? 0,
     readHash: (number) => findStoredBlockHash(vault, records, number),
@@ -24,7 +24,7 @@ const MAX_STEP = 2 ** 32;
  * After a crash, geth and GoQuorum go back to the last block whose state was saved, and call that their newest. They
  * keep the later blocks, and return them by number.
  */
-async function findHighestStoredBlockNumber(branch: Branch): Promise<number> {
+async function findHighestStoredBlockNumber(branch: BlockHashSource): Promise<number> {
   const hasBlock = async (blockNumber: number) => (await branch.readHash(blockNumber)) !== undefined;
   let last = await branch.readHead();
   let step = 1;
@@ -36,8 +36,8 @@ async function findHighestStoredBlockNumber(branch: Branch): Promise<number> {
 /** Compares a node or a copy with the blocks to restore. If it cannot be read, its state is `unknown`. */
 export async function compareSurvivorWithBackup(
   { name, kind }: Pick<Survivor, 'name' | 'kind'>,
-  openSurvivorBranch: () => Promise<Branch>,
-  backupBranch: Branch,
+  openSurvivorBranch: () => Promise<BlockHashSource>,
+  backupBranch: BlockHashSource,
 ): Promise<Survivor> {
   try {
     const other = await openSurvivorBranch();
@@ -79,7 +79,7 @@ export async function compareSurvivorWithBackup(
  */
 export async function markSurvivorsOffHighestBranch(
   survivors: readonly Survivor[],
-  openSurvivorBranch: (index: number) => Promise<Branch> | undefined,
+  openSurvivorBranch: (index: number) => Promise<BlockHashSource> | undefined,
 ): Promise<Survivor[]> {
   const [highest] = survivors
     .filter(({ state }) => state === 'ahead')

@@ -26,7 +26,7 @@ interface Person {
 }
 
 /** Verifies the plan's set, and records a signed approval of exactly this plan. Rejects like `restoreAndSwapDatabases`. */
-export async function verifyPlanAndRecordApproval(
+export async function approvePlan(
   plan: RestorePlan,
   { user, by }: Person,
   options: VerifySetOptions & { readonly clock: Clock; readonly signer: Signer },

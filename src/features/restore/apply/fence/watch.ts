@@ -6,7 +6,7 @@ import {
   TargetInUse,
 } from '../../../../io/postgres/servers/database-server.ts';
 import { pause } from '../../../../local/timers.ts';
-import type { Destination } from '../destination.ts';
+import type { TargetDatabase } from '../destination.ts';
 
 /** Watches the databases that a restore replaces, until `end`. */
 export interface WriterWatch {
@@ -14,7 +14,7 @@ export interface WriterWatch {
    * Rejects with `TargetInUse` if a client that may write has connected since the watch began. `unreplaced`: the
    * targets whose old database still has its name.
    */
-  assertNoWriters(unreplaced: readonly Destination[]): Promise<void>;
+  assertNoWriters(unreplaced: readonly TargetDatabase[]): Promise<void>;
   /** Polls once more, to notice a program that has connected to the restored database right away. */
   poll(): Promise<void>;
   /** Runs `work` between two polls: a poll may connect to a database, which blocks its rename. */
@@ -32,7 +32,7 @@ export interface WatchOptions {
 const POLL_SECONDS = 1;
 
 interface Watched {
-  readonly destination: Destination;
+  readonly destination: TargetDatabase;
   readonly name: string;
   readonly server: DatabaseServer;
   readonly rows: number | undefined;
@@ -44,7 +44,7 @@ interface Watched {
  * noticed by the rows that it has changed.
  */
 export async function watchWriters(
-  destinations: readonly Destination[],
+  destinations: readonly TargetDatabase[],
   { clock, onWriter }: WatchOptions,
 ): Promise<WriterWatch> {
   const servers: DatabaseServer[] = [];

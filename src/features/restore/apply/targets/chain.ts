@@ -39,14 +39,14 @@ export function requireDatadir({ chain }: ApplyRequest): string {
 }
 
 async function previewChain(job: ChainJob): Promise<ChainPreviewed> {
-  const { options, survivors } = await checkPlanAndSurveyNodes(job);
+  const { options, survivors } = await checkChainJob(job);
   return { kind: 'chain-previewed', status: 'previewed', plan: job.plan, datadir: options.places.datadir, survivors };
 }
 
 async function applyChain(job: ChainJob): Promise<ChainRestored> {
   const { ctx, plan } = job;
   const { client } = plan;
-  const { options, checked, genesis, survivors, conflicts } = await checkPlanAndSurveyNodes(job);
+  const { options, checked, genesis, survivors, conflicts } = await checkChainJob(job);
   const { places } = options;
   for (const { state, text } of survivors) {
     if (state !== 'same' && state !== 'unknown') ctx.report({ type: 'progress', message: text });
@@ -80,10 +80,10 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
 }
 
 /** Runs the checks that a dry run and a restore share. Rejects with `RestoreConflict`, or like `checkChainPlan`. */
-async function checkPlanAndSurveyNodes(job: ChainJob) {
+async function checkChainJob(job: ChainJob) {
   const { ctx, plan, request } = job;
   const loaded = ctx.findConfig();
-  const options = await openVaultAndBuildApplyOptions(job, loaded);
+  const options = await prepareApplyOptions(job, loaded);
   const checked = await checkChainPlan(plan, options);
   const genesis = await readGenesisJson(options.places.genesis);
   const currentSurvey = await compareLiveNodesWithBackup(
@@ -104,10 +104,7 @@ async function checkPlanAndSurveyNodes(job: ChainJob) {
   return { options, checked, genesis, survivors, conflicts };
 }
 
-async function openVaultAndBuildApplyOptions(
-  job: ChainJob,
-  loaded: LoadedConfig | undefined,
-): Promise<ChainApplyOptions> {
+async function prepareApplyOptions(job: ChainJob, loaded: LoadedConfig | undefined): Promise<ChainApplyOptions> {
   const { ctx, plan, request } = job;
   const { binary: named, accept = [] } = request.chain ?? {};
   const binary = named === undefined ? (plan.binary ?? 'geth') : resolveProgramPath(named, ctx.resolvePath);

@@ -15,7 +15,7 @@ import {
   preflightComponentsIfDecryptable,
   type RunningNodeOptions,
   restoreIntoNode,
-  verifyPlanAndInspectOldNode,
+  verifyNodePlan,
 } from '../running-node.ts';
 import type { NodePreviewed, NodeRestored } from './results.ts';
 import type { SetJob } from './set-job.ts';
@@ -34,7 +34,7 @@ export const nodeTarget: RestoreTarget<SetJob> = {
 async function previewNode(job: SetJob): Promise<NodePreviewed> {
   const { plan } = job;
   const { options, warnings, warn } = buildPreflightAndFenceOptions(job);
-  const { evidence: fence } = await verifyPlanAndInspectOldNode(plan, options);
+  const { evidence: fence } = await verifyNodePlan(plan, options);
   const status = fence.state === 'active' ? 'blocked' : 'previewed';
   if (status === 'previewed' && !(await preflightComponentsIfDecryptable(plan, options))) {
     warn('without --identity, the node’s blocks and wallet are not compared with the backup');

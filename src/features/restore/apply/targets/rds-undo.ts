@@ -18,7 +18,7 @@ import type { SetJob } from './set-job.ts';
  * Records that the node goes back to its old instances, so that backups accept those again and refuse the restored
  * ones. Undoes the plan's dumps, and changes nothing in RDS.
  */
-export async function recordRdsUndoAndUndoDumps(job: SetJob): Promise<RdsUndone> {
+export async function undoRdsRestore(job: SetJob): Promise<RdsUndone> {
   const { ctx, plan, request, options, guard } = job;
   const { vault, fencedBy } = options;
   const { applied, copies } = await requireUndoableRdsRestore(job);

@@ -22,7 +22,7 @@ import {
   listDumpComponents,
   toRestoredRecords,
 } from './dumps.ts';
-import { recordRdsUndoAndUndoDumps } from './rds-undo.ts';
+import { undoRdsRestore } from './rds-undo.ts';
 import type { RdsPreviewed, RdsRestored } from './results.ts';
 import type { SetJob } from './set-job.ts';
 import type { RestoreTarget } from './target.ts';
@@ -31,7 +31,7 @@ import type { RestoreTarget } from './target.ts';
 export const rdsTarget: RestoreTarget<SetJob> = {
   preview: previewRds,
   apply: applyRds,
-  undo: recordRdsUndoAndUndoDumps,
+  undo: undoRdsRestore,
 };
 
 async function previewRds(job: SetJob): Promise<RdsPreviewed> {

@@ -7,7 +7,7 @@ import {
   type PostgresSource,
   parseConnection,
 } from '../../../../io/postgres/connection.ts';
-import { queryStandbyStateThenRunInSnapshot } from '../../../../io/postgres/replication/standby.ts';
+import { withStandbySnapshot } from '../../../../io/postgres/replication/standby.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -36,7 +36,7 @@ export const hasStandby = (part: ConfiguredPart): boolean =>
   getComponentConfig(part)?.replication?.standby !== undefined;
 
 /** Checks that no old server can still write, then reads the standbys. Rejects with `OldServerActive`. */
-export async function checkOldPrimariesAndReadStandbys(
+export async function planStandbyMoves(
   ctx: Context,
   lost: readonly ConfiguredPart[],
   statement: Statement | undefined,
@@ -55,11 +55,8 @@ export async function checkOldPrimariesAndReadStandbys(
     if ('why' in found) continue;
     const { id, node, role, reads, config } = part;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
-    const { state, result: reading } = await queryStandbyStateThenRunInSnapshot(
-      source,
-      found.idle?.end,
-      options,
-      (query) => readCurrentPosition(part, ledger, query),
+    const { state, result: reading } = await withStandbySnapshot(source, found.idle?.end, options, (query) =>
+      readCurrentPosition(part, ledger, query),
     );
     const from = formatSourceWithoutCredentials(old);
     const to = formatSourceWithoutCredentials(source);
@@ -127,15 +124,15 @@ async function resolvePrimaryAndStandbySources(
 }
 
 /** A component that is not lost, with its position now. */
-export interface Survivor extends PostFailoverComponent {
+export interface SurvivingComponent extends PostFailoverComponent {
   /** What the operator must do to make the position readable. */
   readonly remedy?: string;
 }
 
-export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart): Promise<Survivor> {
+export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart): Promise<SurvivingComponent> {
   const { id, node, role, reads, config, component } = part;
   const known = { id, node, role, reads, at: ctx.clock.now().getTime() };
-  const toUnreadableSurvivor = (reason: string, remedy: string): Survivor => ({
+  const toUnreadableSurvivor = (reason: string, remedy: string): SurvivingComponent => ({
     ...known,
     reading: { status: 'unknown', reason },
     remedy,

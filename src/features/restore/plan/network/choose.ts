@@ -33,7 +33,7 @@ export interface NetworkChoice {
 }
 
 /** Chooses a state for each database, so that none is ahead of what it reads from. */
-export async function chooseConsistentRestoreStates(
+export async function chooseNetworkStates(
   ctx: Context,
   request: RestorePlanRequest,
   options: SurveyOptions,

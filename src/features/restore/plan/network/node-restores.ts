@@ -11,7 +11,7 @@ import { getEarliestCaptureStart } from '../../apply/age.ts';
 import { formatApplyCommands } from '../commands.ts';
 import { predictMissingObjectsAndFixes } from '../node/preflight.ts';
 import { buildSetPlan } from '../node/set-plan.ts';
-import { getProtocolLookupAndAwsLocation, reportSetWarnings } from '../node/set-warnings.ts';
+import { getRestoreSettings, reportSetWarnings } from '../node/set-warnings.ts';
 import { type ConfiguredPart, listIdsSourcesFirst } from '../parts.ts';
 import { mapPointsByComponent } from '../points.ts';
 import type { NetworkChoice } from './choose.ts';
@@ -73,7 +73,7 @@ async function planSetRestore(
     foreseen: await predictMissingObjectsAndFixes(ctx, decided, verified),
   };
   const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
-  const { restore } = getProtocolLookupAndAwsLocation(ctx, node).lookupProtocol(decided.protocol);
+  const { restore } = getRestoreSettings(ctx, node).lookupProtocol(decided.protocol);
   const until = toInstant(getAgeLimitDeadline(to ?? getEarliestCaptureStart(verified), restore));
   const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
   return {

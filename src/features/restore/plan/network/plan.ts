@@ -13,7 +13,7 @@ import { type ConfiguredPart, listIdsSourcesFirst, listInvariants } from '../par
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { formatNetworkRunbook } from '../runbooks/network.ts';
 import { listCautions } from './cautions.ts';
-import { chooseConsistentRestoreStates, type NetworkChoice } from './choose.ts';
+import { chooseNetworkStates, type NetworkChoice } from './choose.ts';
 import { readOutsideMembers } from './members.ts';
 import { planNodeRestores } from './node-restores.ts';
 import {
@@ -47,7 +47,7 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
     // A restore by transaction logs uses no snapshot.
     ...(request.at === undefined && { verifySnapshots: createSnapshotExistenceVerifier(ctx) }),
   };
-  const chosen = await chooseConsistentRestoreStates(ctx, request, options);
+  const chosen = await chooseNetworkStates(ctx, request, options);
   const { configured, decisions, fits } = chosen;
 
   const isPlanned = fits || request.withRepairs === true;

@@ -40,7 +40,7 @@ export async function readStoredSets(
   nodes: ReadonlySet<string>,
   options: SurveyOptions,
   rdsLocation: RdsLocation | undefined,
-): Promise<ReadonlyMap<string, readonly StoredSet[]>> {
+): Promise<ReadonlyMap<string, readonly SurveyedSet[]>> {
   const readSetsOfNode = async (node: string) => {
     const sets = await listSetsToCompare(node, options);
     const reports = await verifySets({ ...options, ...(sets && { sets }), depth: 'structure' }, [node]);
@@ -64,7 +64,7 @@ async function listSetsToCompare(node: string, { vault, publicKeys }: SurveyOpti
 }
 
 /** A set with its finished receipts, by component. */
-export interface StoredSet {
+export interface SurveyedSet {
   readonly report: SetReport;
   readonly candidate: Candidate;
   readonly endReceipts: ReadonlyMap<string, EndReceipt>;
@@ -72,9 +72,9 @@ export interface StoredSet {
 
 async function readStoredSet(
   options: SurveyOptions,
-  { report, candidate }: Omit<StoredSet, 'endReceipts'>,
+  { report, candidate }: Omit<SurveyedSet, 'endReceipts'>,
   rdsLocation: RdsLocation | undefined,
-): Promise<StoredSet> {
+): Promise<SurveyedSet> {
   const { vault } = options;
   const [node = ''] = report.set.split('/');
   const endReceipts = new Map<string, EndReceipt>();
@@ -127,7 +127,7 @@ export interface AssessedParts {
 /** Adds one state per set of its node to each part, newest first, with any objections to restoring it. */
 export function addCandidateStatesFromSets(
   partsWithoutStates: readonly PartWithoutSetStates[],
-  setsByNode: ReadonlyMap<string, readonly StoredSet[]>,
+  setsByNode: ReadonlyMap<string, readonly SurveyedSet[]>,
   options: SurveyOptions & { readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
 ): AssessedParts {
   const { accept, now, to, laws: invariants, lost } = options;
@@ -139,7 +139,7 @@ export function addCandidateStatesFromSets(
   const accepted = new Map<string, readonly Accepted[]>();
   const acceptable = new Map<string, readonly AcceptableHazard[]>();
   const ageless = new Set<string>();
-  const toStateAndRecordHazards = (part: PartWithoutSetStates, set: StoredSet): State => {
+  const toStateAndRecordHazards = (part: PartWithoutSetStates, set: SurveyedSet): State => {
     const state = toCandidateState(set, part);
     const { id } = set.candidate;
     const candidate = {
@@ -169,7 +169,7 @@ export function addCandidateStatesFromSets(
   return { parts, accepted, acceptable, ageless };
 }
 
-function toCandidateState({ candidate, endReceipts }: StoredSet, { component, role }: PartWithoutSetStates): State {
+function toCandidateState({ candidate, endReceipts }: SurveyedSet, { component, role }: PartWithoutSetStates): State {
   const choice = { kind: 'set', set: candidate.id } as const;
   const end = endReceipts.get(component);
   if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };

@@ -51,7 +51,7 @@ export async function chooseVerifiedStates(
     if (unread.length === 0) return decided;
     const found = await mapConcurrent(
       unread,
-      (each) => verifyBytesAndDescribeDamage(ctx, surveyed, each, options.verify),
+      (each) => findStateDamage(ctx, surveyed, each, options.verify),
       VERIFY_CONCURRENCY,
     );
     for (const [index, { part, choice }] of unread.entries()) damage.set(toStateKey(part, choice), found[index]);
@@ -76,7 +76,7 @@ function markDamagedStates(part: Part, damage: ReadonlyMap<string, string | unde
  * Verifies the files of a chosen state, and describes any damage. Rejects with `VaultUnavailable` if the whole vault is
  * unreadable.
  */
-async function verifyBytesAndDescribeDamage(
+async function findStateDamage(
   ctx: BaseContext,
   { reports }: PartSurvey,
   { part, choice }: Decision,

@@ -13,7 +13,7 @@ import { listConfiguredDatabasesWithInvariants, listInvariants } from '../parts.
 import { mapPointsByComponent, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
 import type { ChosenSet } from './set-plan.ts';
-import { getProtocolLookupAndAwsLocation } from './set-warnings.ts';
+import { getRestoreSettings } from './set-warnings.ts';
 
 export interface NodeChoice extends ChosenSet {
   /** Undefined if the node is planned without a config. */
@@ -67,7 +67,7 @@ export async function chooseNodeSet(
   );
   const choice = await chooseStoredSet(node, criteria, now, {
     ...verify,
-    ...getProtocolLookupAndAwsLocation(configured, node),
+    ...getRestoreSettings(configured, node),
     ...(network && isFromSet && { compared: mapCrossNodeConflictsBySet(network, node, only) }),
     full: request.full === true,
     note: (message) => ctx.report({ type: 'progress', message }),

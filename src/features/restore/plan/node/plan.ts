@@ -25,7 +25,7 @@ import { prependOutsideMemberStartSteps, readMembersOutsidePlan } from './outsid
 import type { PlannedNode } from './planned.ts';
 import { predictMissingObjectsAndFixes } from './preflight.ts';
 import { buildSetPlan } from './set-plan.ts';
-import { getProtocolLookupAndAwsLocation, reportSetWarnings } from './set-warnings.ts';
+import { getRestoreSettings, reportSetWarnings } from './set-warnings.ts';
 
 export interface NodePlanResult extends PlannedNode {
   readonly kind: 'node';
@@ -101,7 +101,7 @@ async function buildAndWriteNodePlan(
   plan.after.unshift(
     ...(await reportSetWarnings(ctx, { ...plan, sealedAt: at ?? plan.sealedAt }, configured, vault, identity)),
   );
-  const { restore: policy } = getProtocolLookupAndAwsLocation(configured, plan.node).lookupProtocol(plan.protocol);
+  const { restore: policy } = getRestoreSettings(configured, plan.node).lookupProtocol(plan.protocol);
   if (
     sameNetwork !== undefined &&
     policy.waits?.some(({ role }) => plan.components.some((each) => each.role === role))

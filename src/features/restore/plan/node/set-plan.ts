@@ -2,11 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { toInstant } from '../../../../core/names.ts';
 import {
+  buildRestorePlan,
   NoTarget,
   PartialRestore,
   type PlanInput,
   type PlannedTarget,
-  planRestore,
   type RestorePlan,
 } from '../../../../core/restore/plan.ts';
 import { getPhysicalBackupId } from '../../../../core/sets/pgbackrest.ts';
@@ -115,7 +115,7 @@ export async function buildSetPlan(
     return {
       plan: addVolumeReplacementSteps(
         addPgBackRestSteps(
-          planRestore({ ...input, ...pickComponentSelection(request) }),
+          buildRestorePlan({ ...input, ...pickComponentSelection(request) }),
           set.manifest.value,
           undefined,
         ),
@@ -155,11 +155,11 @@ async function buildPlanOrContinueEarlierRestore(
   loadDestinationOptions: () => Promise<DestinationOptions>,
 ): Promise<RestorePlan> {
   try {
-    return planRestore({ ...input, ...pickComponentSelection(request) });
+    return buildRestorePlan({ ...input, ...pickComponentSelection(request) });
   } catch (error) {
     if (!(error instanceof PartialRestore) || request.only === undefined) throw error;
     const { only } = request;
-    const complete = planRestore(input);
+    const complete = buildRestorePlan(input);
     const components = complete.components.filter(({ target }) => target.kind === 'database');
     const { answer: rest } = await queryWithFallback(
       async () =>

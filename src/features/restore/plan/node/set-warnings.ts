@@ -36,7 +36,7 @@ export async function reportSetWarnings(
 }
 
 /** What the config says about sets to restore: how old they may be, and where the databases are. */
-export function getProtocolLookupAndAwsLocation(ctx: LoadedConfig | undefined, nodeName: string) {
+export function getRestoreSettings(ctx: LoadedConfig | undefined, nodeName: string) {
   const { nodes, aws } = ctx?.config ?? {};
   return {
     lookupProtocol: createProtocolLookupWithNodeAgeLimit(nodes?.find((each) => each.name === nodeName)),

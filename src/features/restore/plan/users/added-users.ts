@@ -56,7 +56,7 @@ async function describeAddedUsersPerParticipant(
   for (const state of await readParticipantIdsAndCaptureTimes(vault, node, seq)) {
     if (!components.some(({ component }) => component === state.component)) continue;
     const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
-    const captures = await findNewestAndPreSetUserCaptures(vault, nodes, state, until);
+    const captures = await findCapturesToCompare(vault, nodes, state, until);
     if (captures === undefined) continue;
     const { newest } = captures;
     const argv = ['restore', 'users', '--node', newest.node, '--set', formatSetId(newest.node, newest.seq)];
@@ -72,7 +72,7 @@ interface Captures {
   readonly before: Manifest | undefined;
 }
 
-async function findNewestAndPreSetUserCaptures(
+async function findCapturesToCompare(
   vault: Vault,
   nodes: readonly AnyNode[],
   { identity, at }: ParticipantState,
