@@ -81,7 +81,7 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
     await expectDatabasesOf(FAULTS.length);
   });
 
-  test('the databases are still backed up if the endpoint returns another participant’s identities', async () => {
+  test('the databases are still backed up if the validator’s endpoint returns another participant’s identities', async () => {
     const registered = `protocol: splice\n    participant: ${fixture.network.who.id}`;
     const config = await fixture.config('registered.yaml', fixture.yaml.replace('protocol: splice', registered));
     const ofRegistered = await (await failing('foreign', 'registered', config)).result;

@@ -354,7 +354,7 @@ describeWithPostgres('the program of the dump task', () => {
       expect(ecs.tasks()).toHaveLength(before + 2);
     });
 
-    test('a killed task fails the run with a named error, and no backup is stored', async () => {
+    test('a killed dump task fails the run with a named error, and no backup is stored', async () => {
       const ended = backup('killed-in-run').then(
         () => undefined,
         (error: unknown) => error,

@@ -209,7 +209,7 @@ nodes:
     [['--lost', 'bank', '--set', '3'], 2, 'USAGE_ERROR'],
     [['--lost', 'bank', '--out', 'vault'], 2, 'USAGE_ERROR'],
     [['--lost', 'sync/sequencer', '--vault', 'empty', '--public-key', 'public-key.pem'], 5, 'REPAIR_NEEDED'],
-  ])('%j exits with %i, and writes nothing', async (args, exit, code) => {
+  ])('the restore command %j exits with %i, and writes nothing', async (args, exit, code) => {
     const before = await readdir(folder);
     expect(await cli('restore', 'plan', ...args)).toMatchObject({ exit, json: { code } });
     expect(await readdir(folder)).toEqual(before);

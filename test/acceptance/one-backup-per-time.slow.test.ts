@@ -131,20 +131,23 @@ describeWithPostgres('one scheduled time', () => {
     await expectOneMoreSet();
   });
 
-  test.each(MOMENTS)('a run killed when it %s is taken over at once, and gives one backup', async (moment, sign) => {
-    const slot = await killedAt(moment, sign);
-    await expectNothingLeft();
-    expect((await fixture.run(['status'])).json).toMatchObject({ nodes: [{ running: [] }] });
-    const next = await backup(slot);
-    const sealedBefore = moment === LAST && next.json.code === 'ALREADY_SEALED';
-    const fence = sealedBefore ? 1 : 2;
-    expect(next.json).toMatchObject({ ok: true, code: sealedBefore ? 'ALREADY_SEALED' : 'SEALED', fence });
-    await expectOneMoreSet();
-    const { json } = await fixture.run(['show', slot]);
-    const cited = JSON.stringify([json['signed'], json['receipts']]).match(/"sets\/[^"]*\/runs\/[^"]*"/g) ?? [];
-    expect(cited.length).toBeGreaterThan(8);
-    expect(cited.filter((key) => !key.includes(`/runs/${slot}/${fence}/`))).toEqual([]);
-  });
+  test.each(MOMENTS)(
+    'a backup killed when it %s is taken over by the next run at once, which gives one backup',
+    async (moment, sign) => {
+      const slot = await killedAt(moment, sign);
+      await expectNothingLeft();
+      expect((await fixture.run(['status'])).json).toMatchObject({ nodes: [{ running: [] }] });
+      const next = await backup(slot);
+      const sealedBefore = moment === LAST && next.json.code === 'ALREADY_SEALED';
+      const fence = sealedBefore ? 1 : 2;
+      expect(next.json).toMatchObject({ ok: true, code: sealedBefore ? 'ALREADY_SEALED' : 'SEALED', fence });
+      await expectOneMoreSet();
+      const { json } = await fixture.run(['show', slot]);
+      const cited = JSON.stringify([json['signed'], json['receipts']]).match(/"sets\/[^"]*\/runs\/[^"]*"/g) ?? [];
+      expect(cited.length).toBeGreaterThan(8);
+      expect(cited.filter((key) => !key.includes(`/runs/${slot}/${fence}/`))).toEqual([]);
+    },
+  );
 
   test.each([
     ['SIGTERM', 143],

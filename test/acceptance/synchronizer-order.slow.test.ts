@@ -72,7 +72,7 @@ nodes:
     ['reversed', canton.order.map(([first, then]) => [then, first] as const), ['POSITIONS_VIOLATED']],
     ['simultaneous', [], []],
   ])(
-    'backups in %s order are all refused',
+    'backups that dump the databases in %s order all fail verification',
     async (_, order, codes) => {
       const refused = expect.arrayContaining(['violated', 'ORDER_VIOLATED', ...codes]);
       expect(await runs(TIMES, { ...canton, order, laws: [] })).toEqual(Array.from({ length: TIMES }, () => refused));

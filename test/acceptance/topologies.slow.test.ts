@@ -75,7 +75,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect(proved).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('a restore test restores all components, and finds the same positions', async () => {
+  test('a restore test restores all eleven components, and finds the ledger positions that were backed up', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 

@@ -79,14 +79,14 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     expect(json.ok).toBe(false);
   });
 
-  test('--quick reports that only the structure was checked', async () => {
+  test('verify --quick reports that only the structure was checked', async () => {
     expect(await verify('--quick', ...key)).toMatchObject({ status: 0, json: { code: 'STRUCTURE_ONLY' } });
     const { stdout } = await runCli(['verify', '--quick', '--vault', './vault', ...key], { cwd: fixture.folder });
     expect(stdout).toMatch(/^Checked only the signatures and file sizes of 1 backup/);
     expect(stdout).not.toMatch(/^Verified/m);
   });
 
-  test('--deep without a decryption key does not claim that the positions were checked', async () => {
+  test('verify --deep without a decryption key does not claim that the ledger positions were checked', async () => {
     expect((await verify('--deep', ...key)).status).not.toBe(0);
     expect(await verify('--deep', '--identity', 'identity.txt', ...key)).toMatchObject({
       status: 0,
@@ -94,7 +94,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     });
   });
 
-  test('--expect-head detects that the newest backups were removed', async () => {
+  test('verify --expect-head detects that the newest backups were removed', async () => {
     const head = sets[2]?.manifest ?? '';
     expect(await verify('--expect-head', head, ...key)).toMatchObject({ status: 0 });
     // An older manifest is still there.

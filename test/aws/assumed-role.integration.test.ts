@@ -10,7 +10,7 @@ const assume = () => createAssumedRoleProvider(new STSClient({ region: 'eu-centr
 const Expiration = new Date('2026-11-24T13:00:00Z');
 const GIVEN = { AccessKeyId: 'id', SecretAccessKey: 'key', SessionToken: 'token', Expiration };
 
-test('the role is assumed for an hour, and its credentials carry their expiry', async () => {
+test('an IAM role is assumed for an hour, and its credentials carry their expiry', async () => {
   sts.on(AssumeRoleCommand).resolves({ Credentials: GIVEN });
   expect(await assume()).toEqual({
     accessKeyId: 'id',
@@ -21,7 +21,7 @@ test('the role is assumed for an hour, and its credentials carry their expiry', 
   expect(sts.call(0).args[0].input).toEqual({ RoleArn: ROLE, RoleSessionName: 'session', DurationSeconds: 3600 });
 });
 
-test('a denied role keeps its error name and remedy through the RDS call', async () => {
+test('a denied AssumeRole keeps its error name and remedy when it surfaces in an RDS call', async () => {
   sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name: 'AccessDenied' }));
   const refused = { name: 'SecondAccountRefused', message: expect.stringContaining(ROLE) };
   await expect(assume()).rejects.toMatchObject(refused);

@@ -26,7 +26,7 @@ const byName = (fake: { readonly executions: unknown }, id: string) => {
   return found;
 };
 
-test('an execution’s name has the node, scheduled time and start time, within the limits of Step Functions', () => {
+test('a Step Functions execution’s name has the node, scheduled time and start time, within the limits of Step Functions', () => {
   const now = new Date('2026-11-21T10:00:00.500Z');
   const name = buildExecutionName('validator-1', '2026-11-21T09:00:00Z', now);
   expect(name).toMatch(/^validator-1-2026-11-21T090000Z-[0-9a-z]+$/);
@@ -35,14 +35,14 @@ test('an execution’s name has the node, scheduled time and start time, within 
   expect(longest).toMatch(/^[\w.-]{1,80}$/);
 });
 
-test('a lease holder is recognized as an execution by its ARN', () => {
+test('a lease held by a Step Functions execution is recognized by its ARN', () => {
   expect(isExecutionArn('arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-a_Backup:x')).toBe(true);
   expect(isExecutionArn('arn:aws-us-gov:states:us-gov-west-1:111111111111:execution:m:x')).toBe(true);
   expect(isExecutionArn('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);
 });
 
 describe('Step Functions executions', () => {
-  test('an execution starts only once, even if the response is lost', async () => {
+  test('a Step Functions execution starts only once, even if the response is lost', async () => {
     await using fake = await opened();
     fake.plan('StartExecution', 'drop after');
     const id = await fake.ours.start('n-1', { run: 1 });
@@ -51,7 +51,7 @@ describe('Step Functions executions', () => {
     expect(await fake.ours.describe(id)).toMatchObject({ id, status: 'running', input: { run: 1 } });
   });
 
-  test('the name of a finished execution cannot be reused', async () => {
+  test('the name of a finished Step Functions execution cannot be reused', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('n-1', { run: 1 });
     expect(await fake.ours.start('n-1', { run: 1 })).toBe(id);
@@ -59,7 +59,7 @@ describe('Step Functions executions', () => {
     expect(await captureRejection(fake.ours.start('n-1', { run: 1 }))).toMatchObject({ name: 'ExecutionNameTaken' });
   });
 
-  test('an execution is described by how it ended, and a missing one as absent', async () => {
+  test('a Step Functions execution is described by how it ended, and a missing one as absent', async () => {
     await using fake = await opened();
     const good = await fake.ours.start('a', {});
     const bad = await fake.ours.start('b', {});
@@ -86,7 +86,7 @@ describe('Step Functions executions', () => {
     });
   });
 
-  test('only running executions are listed, across all pages', async () => {
+  test('only running Step Functions executions are listed, across all pages', async () => {
     await using fake = await opened();
     const ids: string[] = [];
     for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) ids.push(await fake.ours.start(name, {}));
@@ -167,7 +167,7 @@ describe('redriving a Step Functions execution', () => {
     expect(fixture.vault.objects).toEqual(before);
   });
 
-  test('an execution that did not fail cannot be redriven', async () => {
+  test('a Step Functions execution that did not fail cannot be redriven', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     expect(await captureRejection(fake.ours.redrive(id))).toMatchObject({

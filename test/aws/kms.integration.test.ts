@@ -113,7 +113,7 @@ describe('a deployment with recipients', () => {
     });
   });
 
-  test('KMS does not report an age-only file as damaged, and passes on its own denial', async () => {
+  test('decrypting an age-only file with KMS does not report damage, and a KMS denial is passed on', async () => {
     const { client, mock } = fakeKms();
     const { recipient } = await generateAgeIdentity();
     const decrypt = createDeployedDecryption(createKmsUnwrapper(client));
@@ -161,7 +161,7 @@ describe('createKmsEncryption', () => {
     expect(byAlias.kmsKey?.()).toBe(ARN);
   });
 
-  test('sends the encryption context to KMS, and makes a data key for each file', async () => {
+  test('KMS encryption sends the encryption context to KMS, and makes a data key for each file', async () => {
     const { client, mock } = fakeKms();
     const one = await seal(client, createSampleBytes(9));
     const two = await seal(client, createSampleBytes(9));
@@ -210,7 +210,7 @@ describe('createKmsEncryption', () => {
     }
   });
 
-  test('another node’s file is rejected before its key is requested', async () => {
+  test('a KMS-encrypted file of another node is rejected before its key is requested', async () => {
     const { client, mock } = fakeKms();
     const sealed = await seal(client, createSampleBytes(9));
     const opened = collect(
@@ -271,7 +271,7 @@ describe('createKmsSigner', () => {
     expect(mock.commandCalls(GetPublicKeyCommand)).toHaveLength(2);
   });
 
-  test('a key on another curve is refused with a named error', async () => {
+  test('a KMS signing key on another elliptic curve is refused with a named error', async () => {
     const signer = createKmsSigner(kmsWith('ECC_SECG_P256K1').client, 'alias/signing');
     await expect(signer.publicKeyPem()).rejects.toMatchObject({ name: 'KmsKeyUnusable' });
   });

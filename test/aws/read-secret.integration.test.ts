@@ -21,7 +21,7 @@ describe('readSecretValue', () => {
     expect(await readSecretValue('db', client)).toBe('postgres://u:p@h/d');
   });
 
-  test('reports the secret and the cause if it is unreadable or has no text', async () => {
+  test('an unreadable or empty secret is reported with its name and the cause', async () => {
     const gone = new ResourceNotFoundException({ message: 'no', $metadata: {} });
     mock.on(GetSecretValueCommand, { SecretId: 'gone' }).rejects(gone);
     await expect(readSecretValue('gone', client)).rejects.toThrow(SecretUnavailable);
@@ -30,7 +30,7 @@ describe('readSecretValue', () => {
     await expect(readSecretValue('empty', client)).rejects.toThrow('empty holds no text');
   });
 
-  test('a denied read says that a customer-managed key also needs a grant', async () => {
+  test('a denied read of a secret says that a customer-managed key also needs a grant', async () => {
     const message = 'Access to KMS is not allowed';
     const refused = new SecretsManagerServiceException({
       name: 'AccessDeniedException',

@@ -89,7 +89,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('a vault of the first release, whose keys have no aliases, is not a leftover', async () => {
+  test('a first-release vault, whose KMS keys have no aliases, is not reported as left over', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }

@@ -56,7 +56,7 @@ describe('the program’s output', () => {
     expect(code).toBe(0);
   });
 
-  test('a slow reader gets the whole error, on both streams', async () => {
+  test('a slow reader of the output gets the whole error, on stdout and stderr', async () => {
     const { child, ended } = start(['plan', '--json', '--config', WRONG]);
     const [printed, errorOutput, code] = await Promise.all([readLate(child.stdout), readLate(child.stderr), ended]);
     expect((JSON.parse(printed) as { error: { problems: unknown[] } }).error.problems).toHaveLength(NODES);

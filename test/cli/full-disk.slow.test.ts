@@ -41,7 +41,7 @@ test('keys rotate exits with 4 on a full disk, leaves no key file, and works aft
   expect(runNode([CLI, 'keys', 'rotate'], false).status).toBe(0);
 });
 
-test('a config that cannot be rewritten keeps its text', () => {
+test('a config that cannot be rewritten on a full disk keeps its text', () => {
   const module = join(import.meta.dirname, '../../src/io/system/replace-file.ts');
   const args = ['-e', `import(${JSON.stringify(module)}).then((m) => m.rewriteFile('ledgerhold.yaml', 'new'))`];
   expect(runNode(args, true).stderr).toContain('EFBIG');

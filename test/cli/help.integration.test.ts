@@ -86,7 +86,7 @@ describe('choosing the config file', () => {
     expect(stderr).toContain(`/no-such-folder/${file}`);
   });
 
-  test('a printed command names the config if the environment variable names another', () => {
+  test('a printed command includes the config’s path if the environment variable points to another config', () => {
     const format = (env: object) =>
       createBaseContext({ flags: { config: 'ledgerhold.yaml' }, env } as CliContext).formatCommand(['backup']);
     expect(format({})).toBe('ledgerhold backup');

@@ -64,7 +64,7 @@ test.each([
   expect(summarize(parse([node]))).toEqual(expected);
 });
 
-test('a config without `aws` has problems only when it is deployed', () => {
+test('a config without `aws` is reported as a problem only when deploying', () => {
   const config = parse([validator('https://10.0.0.5/api/validator'), chain({ env: 'RPC' })], {});
   expect(summarize(config)).toEqual([]);
   expect(summarize(config, { isDeploying: true })).toEqual(['fail unreachable v', 'fail elsewhere c']);

@@ -13,7 +13,7 @@ test.each([
   [{ more: 'retention: { keepLast: 0 }' }, 'retention.keepLast: write at least 1 (it says 0)'],
   [{ more: 'retention: { keepLast: 100000 }' }, 'retention.keepLast: write at most 10000 (it says 100000)'],
   [{ more: `notify: { emails: [${Array(21).fill('a@example.com').join(', ')}] }` }, 'write at most 20 entries'],
-])('a value out of bounds is refused in plain words: %j', (parts, words) => {
+])('a config value out of bounds is refused in plain words: %j', (parts, words) => {
   expect(() => parseConfig('ledgerhold.yaml', config(parts))).toThrow(words);
   expect(() => parseConfig('ledgerhold.yaml', config({}))).not.toThrow();
 });

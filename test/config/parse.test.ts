@@ -83,7 +83,7 @@ describe('a config that is not valid', () => {
       'vault.s3.account',
       undefined,
     ],
-  ])('%s is reported with its line, path and nearest valid word', (_what, from, to, path, nearest) => {
+  ])('%s in a config is reported with its line, path and nearest valid word', (_what, from, to, path, nearest) => {
     const text = changed(splice, from, to);
     const problem = problemsOf(text).find((each) => each.path === path);
     expect(problem).toMatchObject({ file: 'ledgerhold.yaml', path });
@@ -91,7 +91,7 @@ describe('a config that is not valid', () => {
     expect(problem?.nearest).toBe(nearest);
   });
 
-  test('all problems are reported at once, in file order', () => {
+  test('all config problems are reported at once, in file order', () => {
     const text = changed(changed(splice, 'network:', 'netwrok:'), 'protocol: splice', 'protocol: corda');
     expect(problemsOf(text).map(({ path }) => path)).toEqual(['network', 'netwrok', 'nodes[0].protocol']);
   });
@@ -181,7 +181,7 @@ describe('a config that is not valid', () => {
       'postgres://cnadmin@localhost/validator',
       'postgres://cnadmin:hunter2-sentinel@localhost/validator',
     ],
-  ])('%s is refused and not quoted', (_what, from, to) => {
+  ])('%s in a config is refused, and not quoted in the error', (_what, from, to) => {
     const problems = problemsOf(changed(splice, from, to));
     expect(problems.length).toBeGreaterThan(0);
     expect(JSON.stringify(problems)).not.toContain('hunter2-sentinel');
@@ -202,7 +202,7 @@ describe('a config that is not valid', () => {
     ['a key twice', 'network: a\nnetwork: b'],
     ['nothing', ''],
     ['an alias without an anchor', 'network: *gone'],
-  ])('%s is reported with its position', (_what, text) => {
+  ])('%s in a config is reported with its position', (_what, text) => {
     expect(problemsOf(text)[0]?.line).toBeGreaterThan(0);
   });
 });

@@ -25,7 +25,7 @@ ${second}`,
   );
 
 describe('the payloads beside a chain', () => {
-  test('private payloads are a separate node, which runs when the chain does', () => {
+  test('private payloads count as a separate node, which is backed up whenever its chain is', () => {
     const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();

@@ -65,7 +65,7 @@ test.each([
     'mediator: { rds: db }, participant: { rds: other }, sequencer: { rds: db }',
     [expect.stringContaining('mediator and sequencer are on the same instance, db: its one snapshot is taken for')],
   ],
-])('%s is refused with a named error', (_what, components, problems) => {
+])('an invalid database layout is refused with a named error: %s', (_what, components, problems) => {
   expect(problemsOf(components)).toEqual(problems);
 });
 

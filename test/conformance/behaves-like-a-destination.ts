@@ -84,7 +84,7 @@ function testPuts(the: () => DestinationUnderTest): void {
     expect((await the().held(`put/${size}`))?.equals(bytes)).toBe(true);
   });
 
-  test('an object with inline bytes is stored without reading a source', async () => {
+  test('an object with inline bytes is stored without opening a source stream', async () => {
     const bytes = toBytes('a document');
     const item: Deliverable = { ...buildItem('put/document', bytes), kind: 'document', bytes };
     // A folder destination still requests the body, so the caller must supply it.
@@ -147,7 +147,7 @@ function testAbortBeforePut(the: () => DestinationUnderTest): void {
 }
 
 function testFailedPuts(the: () => DestinationUnderTest): void {
-  test('a failing body stores nothing, rejects with its error, and leaves the key free', async () => {
+  test('a put whose body fails stores nothing, rejects with that error, and leaves the key free', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const reason = Object.assign(new Error('the vault is away'), { code: 'ECONNRESET' });
       const bytes = generateNoise(3_000_001);

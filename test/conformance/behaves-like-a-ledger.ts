@@ -8,7 +8,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const parseSampleNode = () => ledger.node?.parse(sample) as unknown as SetNode;
 
   describe(`${name} behaves like a ledger`, () => {
-    test('the protocol and the config’s nodes use the ledger’s name', () => {
+    test('a ledger’s protocol and its config nodes use the ledger’s name', () => {
       expect(protocol.name).toBe(name);
       expect(parseSampleNode().protocol).toBe(name);
     });

@@ -34,7 +34,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const { lower, upper } of protocol.laws) expect(plan.predecessors[upper.role]).toContain(lower.role);
     });
 
-    test('invariants and queries have unique names', () => {
+    test('a protocol’s consistency rules and queries have unique names', () => {
       const laws = protocol.laws.map(({ id }) => id);
       const questions = protocol.positions.queries.map(({ as, table }) => as ?? table);
       expect(new Set(laws).size).toBe(laws.length);
@@ -50,7 +50,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(loses.length * after.length).toBeGreaterThan(0);
     });
 
-    test('any database response is parsed without throwing, and never into a wrong number', () => {
+    test('reading ledger positions from any database response never throws, and never gives a wrong number', () => {
       fc.assert(
         fc.property(fc.constantFrom(...declared), createFactsArbitrary(protocol), (role, facts) => {
           const reading = protocol.positions.read(role, facts);
@@ -83,14 +83,17 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       }
     });
 
-    test.each(sampled)('a changed %s schema gives the same positions or unknown, never wrong ones', (role, facts) => {
-      const before = protocol.positions.read(role, facts);
-      for (const altered of listAlteredFacts(protocol, facts)) {
-        const after = protocol.positions.read(role, altered);
-        // Data about other nodes may be missing after the schema change, but must never differ.
-        if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
-      }
-    });
+    test.each(sampled)(
+      'a changed %s schema gives the same ledger positions or unknown, never wrong ones',
+      (role, facts) => {
+        const before = protocol.positions.read(role, facts);
+        for (const altered of listAlteredFacts(protocol, facts)) {
+          const after = protocol.positions.read(role, altered);
+          // Data about other nodes may be missing after the schema change, but must never differ.
+          if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
+        }
+      },
+    );
   });
 }
 

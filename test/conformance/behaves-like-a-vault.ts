@@ -99,7 +99,7 @@ function testWriteOnce(the: () => Vault): void {
     expect(await the().get('stream/gaps')).toEqual(Buffer.from('ab'));
   });
 
-  test('a source may use its buffer again for the next chunk', async () => {
+  test('the source of a stream may reuse its buffer for the next chunk', async () => {
     const buffer = Buffer.alloc(5);
     async function* streamReusedBuffer(): AsyncGenerator<Uint8Array> {
       for (const word of ['first', 'after']) yield buffer.fill(word);
@@ -237,14 +237,14 @@ function testReads(the: () => Vault): void {
     await expect(collectBytes(the().read('range/absent', { start: 0, end: 5 }))).rejects.toBeInstanceOf(NoSuchKey);
   });
 
-  test('a range across the parts of a large object is exact', async () => {
+  test('reading a byte range across the parts of a large object returns exactly those bytes', async () => {
     const bytes = generateNoise(12_000_000);
     await the().writeOnce('range/large', streamChunks(bytes));
     const middle = await collectBytes(the().read('range/large', { start: 4_999_999, end: 11_000_000 }));
     expect(middle.equals(bytes.subarray(4_999_999, 11_000_001))).toBe(true);
   });
 
-  test('chunks stay valid, unless the reader allows that their buffer is reused', async () => {
+  test('chunks from a read stay valid, unless the reader allows buffer reuse', async () => {
     const bytes = generateNoise(2_500_000);
     await the().writeOnce('read/reused', streamChunks(bytes));
     expect(Buffer.concat(await Array.fromAsync(the().read('read/reused'))).equals(bytes)).toBe(true);
@@ -254,7 +254,7 @@ function testReads(the: () => Vault): void {
     expect(Buffer.concat(copies).equals(bytes)).toBe(true);
   });
 
-  test('a reader may stop early', async () => {
+  test('a reader may stop before the end of an object', async () => {
     await the().writeOnce('read/early', streamChunks(generateNoise(6_000_000)));
     for await (const chunk of the().read('read/early')) {
       expect(chunk.length).toBeGreaterThan(0);
@@ -369,7 +369,7 @@ function testRemoval(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(await collectKeys(the().list('remove/'))).toEqual(['remove/xy']);
   });
 
-  test('deletion validates keys by the same rules', async () => {
+  test('deletion rejects invalid keys by the same rules as writing', async () => {
     await expect(janitor().remove('../x')).rejects.toBeInstanceOf(InvalidKey);
   });
 }

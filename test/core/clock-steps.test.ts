@@ -40,7 +40,7 @@ describe('after the clock was a year ahead', () => {
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
   });
 
-  test('verify lets the read-back date go back only if the earlier one was in the future', () => {
+  test('verify accepts a re-reading date that goes backwards only if the earlier one was in the future', () => {
     const upTo = [0, 0, 0, 0, 0, 0, 0];
     const on = (date: Date) =>
       ({ day: toEpochDay(date), at: NOW.toISOString(), receipts: 0, proven: 0, upTo }) as ReadBack;

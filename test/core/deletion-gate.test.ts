@@ -40,7 +40,7 @@ test('a backup that failed its restore test or is unverified does not allow dele
   expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
 });
 
-test('the last backup for each earlier encryption key stays until a later one was decrypted', () => {
+test('the last backup for an old encryption key is kept until a backup for a newer key was decrypted', () => {
   const backups = [{}, {}, { recipients: 'a' }, { recipients: 'a' }, { recipients: 'b' }, { recipients: 'b' }];
   const tryKey = (recipients: string, opened: boolean): Result => ({ kind: 'key', seq: 3, recipients, opened });
   expect(listRefused(backups)).toEqual([2, 4, 6]);
@@ -56,7 +56,7 @@ test('a damaged backup may be deleted only if a newer one is intact and no other
   expect(listRefused([damaged, ...elsewhere, {}, damaged])).toEqual([2, 3, 4, 5]);
 });
 
-test('nothing is deleted while the newest record of checks is unreadable', () => {
+test('nothing is deleted while the newest verification record is unreadable', () => {
   const evidence = { ...NO_EVIDENCE, unreadable: 'evidence/a/1.json' };
   expect(listDeletionRefusals({ network: 'net', store, backups: toBackups([{}, {}]), evidence }).size).toBe(2);
 });

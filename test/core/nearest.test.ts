@@ -12,7 +12,7 @@ test.each([
   expect(findNearestWord(word, ['identities', 'validator-app', 'participant'])).toBe(found);
 });
 
-test('all choices are listed if none is similar', () => {
+test('an error lists all valid choices if none is similar to the typo', () => {
   expect(formatSuggestion('besu', ['splice', 'canton'])).toBe('Use one of splice, canton.');
   expect(formatSuggestion('cantn', ['splice', 'canton'])).toBe('Did you mean "canton"?');
 });

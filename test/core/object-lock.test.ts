@@ -37,7 +37,7 @@ describe('an object is locked by its class', () => {
     },
   );
 
-  test('coordination objects are not locked', () => {
+  test('coordination objects, such as leases, get no Object Lock', () => {
     expect(getLockDays(getLeaseKey(run.node, run.slot, 1), DEFAULT_LOCK)).toBeUndefined();
     const heartbeat = `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/participant/00000001.json`;
     expect(getLockDays(heartbeat, DEFAULT_LOCK)).toBeUndefined();

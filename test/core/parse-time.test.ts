@@ -37,7 +37,7 @@ describe('a time that somebody typed', () => {
     expect(parseUserTime(text, 'UTC')).toEqual({ wrong: expect.stringContaining(text) });
   });
 
-  test('a time skipped or repeated by a clock change needs its zone', () => {
+  test('a time that daylight saving skips or repeats must be given with its offset', () => {
     expect(parseUserTime('2026-03-29T02:30', 'Europe/Zurich')).toMatchObject({
       wrong: expect.stringContaining('skip'),
     });

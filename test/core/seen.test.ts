@@ -62,14 +62,14 @@ describe('a member’s repeated verification', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('state saved by a later run causes no finding, unless its history differs', () => {
+  test('state saved by a later verify run is accepted, unless its history differs', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
 });
 
 describe('the state that a verification saves', () => {
-  test('saved state never moves back, whichever run ends last, and forgets no node', () => {
+  test('verify’s saved state never moves back, whichever run ends last, and forgets no node', () => {
     const early = buildSeenRecord(acme, [trail(seals(3))], at(1));
     const late = buildSeenRecord(acme, [trail(seals(7))], at(2));
     expect(mergeSeenRecords(late, early)).toEqual(late);
@@ -79,7 +79,7 @@ describe('the state that a verification saves', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('saved state has each chain’s newest manifests, and is invalid with a gap or a duplicate', () => {
+  test('verify’s saved state has each chain’s newest manifests, and is invalid with a gap or a duplicate', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;

@@ -37,7 +37,7 @@ test('a shell expands each quoted word to its original text', () => {
   expect(heard(ODD.map(quoteShellArg))).toEqual(ODD);
 });
 
-test('quoting round-trips any text', () => {
+test('shell quoting round-trips any text', () => {
   const text = fc.string({ unit: 'grapheme' }).filter((each) => !each.includes('\0'));
   fc.assert(
     fc.property(fc.array(text, { minLength: 1, maxLength: 50 }), (texts) => {
@@ -47,7 +47,7 @@ test('quoting round-trips any text', () => {
   );
 });
 
-test('unprintable characters are written in octal, on one line', () => {
+test('shell quoting writes unprintable characters in octal, on one line', () => {
   expect(quoteShellArg('two\nlines')).toBe(`"$(printf 'two\\012lines')"`);
   expect(quoteShellArg('validator-1/7')).toBe('validator-1/7');
 });

@@ -117,7 +117,7 @@ function makeDatabase(machine: string): void {
 
 const pay = (node: ModelNode, amount: number) => node.change([`INSERT INTO payments (amount) VALUES (${amount})`]);
 
-test('the guide’s commands replicate a node, restore it after a loss, and resume it', async () => {
+test('the Lightning guide’s commands replicate a node, restore it after a loss, and resume it', async () => {
   const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf('Install');
   const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
   const before = await startReplica(replica.replace('PIN', pin), 0);
@@ -148,7 +148,7 @@ test('the guide’s commands replicate a node, restore it after a loss, and resu
   second.close();
 });
 
-test('the guide’s commands restore a node that ran without its replica, using its spool', async () => {
+test('the Lightning guide’s commands restore a node that ran without its replica, using its spool', async () => {
   const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf('Install');
   const before = await startReplica(
     replica.replace('PIN', found(await type('first', setUp), /shop=([0-9a-f]{64})/)),
@@ -191,7 +191,7 @@ test('the guide’s commands restore a node that ran without its replica, using 
   second.close();
 });
 
-test('the guide’s commands back up the secret and recovery file, and restore them without the config', async () => {
+test('the Lightning guide’s commands back up the secret and recovery file, and restore them without the config', async () => {
   const secret = randomBytes(32);
   const recovery = randomBytes(700);
   const plugin = join(ROOT, 'dist/ledgerhold-lightning-plugin.js');
@@ -234,7 +234,7 @@ async function readVaultCommands(section: string): Promise<string[]> {
     .map((line) => line.replace(/s3:\/\/\S+/, join(folder, 'vault')).replace('age1…', recipient));
 }
 
-test('the guide’s commands upload the records and read them back', async () => {
+test('the Lightning guide’s commands upload the records and read them back', async () => {
   const [ship = '', records = ''] = await readVaultCommands('Keep an off-site copy of the records');
   await replicateOnePayment(commandsOf('Install')[1] ?? '');
   await type('second', `${ship} --once`);
@@ -243,7 +243,7 @@ test('the guide’s commands upload the records and read them back', async () =>
   expect(old.prepare('SELECT sum(amount) AS paid FROM old_payments').get()).toEqual({ paid: 15 });
 });
 
-test('the guide’s commands restore from the vault after both node and replica are lost', async () => {
+test('the Lightning guide’s commands restore from the vault after both node and replica are lost', async () => {
   const [command = ''] = await readVaultCommands('Replicate without a second machine');
   const replica = command.replace(/ --listen \S+/, '');
   await replicateOnePayment(replica);

@@ -44,13 +44,13 @@ describe('age encryption', () => {
     }
   });
 
-  test('a reader may keep the encrypted chunks', async () => {
+  test('encrypted chunks stay valid after later ones are read', async () => {
     const plain = createSampleBytes(3_333_333);
     const kept = await Array.fromAsync(createAgeEncryption([key.recipient]).filter({})(splitIntoChunks(plain, KIB64)));
     expect((await decrypt(Buffer.concat(kept))).equals(plain)).toBe(true);
   });
 
-  test('any one recipient’s key decrypts the file', async () => {
+  test('an age file can be decrypted with the key of any one recipient', async () => {
     const sealed = await collect(
       createAgeEncryption([other.recipient, key.recipient]).filter({})(splitIntoChunks(createSampleBytes(99), 10)),
     );
@@ -66,7 +66,7 @@ describe('age encryption', () => {
     );
   });
 
-  test('two files of the same bytes share no key and no nonce', async () => {
+  test('two encryptions of the same bytes share no key and no nonce', async () => {
     const [one, two] = await Promise.all([encrypt(createSampleBytes(1000)), encrypt(createSampleBytes(1000))]);
     expect(one.subarray(-1016).equals(two.subarray(-1016))).toBe(false);
   });
@@ -85,7 +85,7 @@ describe('age encryption', () => {
     },
   );
 
-  test('plugin recipients and identities are refused as unsupported', () => {
+  test('age plugin recipients and identities are refused as unsupported', () => {
     const yubikey = 'age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t';
     expect(() => createAgeEncryption([yubikey])).toThrow(/the age plugin yubikey, and plugins are not supported/);
     expect(() => createAgeDecryption('AGE-PLUGIN-YUBIKEY-1Q')).toThrow(/plugins are not supported/);
@@ -200,7 +200,7 @@ describe('the input stream of encryption', () => {
     expect(closed).toBe(true);
   });
 
-  test('a source’s error is passed on unchanged', async () => {
+  test('encryption passes on an error of its input stream unchanged', async () => {
     const failure = new Error('the pipe broke');
     async function* source() {
       yield createSampleBytes(100);

@@ -58,7 +58,7 @@ describe('reading a compressed file', () => {
     expect(found.content.equals(Buffer.concat(Array.from({ length: times }, () => CONTENT)))).toBe(true);
   });
 
-  test('an empty file yields no bytes', async () => {
+  test('decompressing an empty file yields no bytes', async () => {
     expect(await read(Buffer.alloc(0))).toMatchObject({ compression: 'none', read: 0 });
   });
 

@@ -94,7 +94,7 @@ describe('parseAllowedUrl', () => {
   });
 
   test.each(['http://169.254.169.254/latest', 'http://0.0.0.0/', 'http://[fe80::1]/', 'http://[fd00:ec2::254]/'])(
-    '%s is refused even if it is listed',
+    'the address %s is refused even if it is on the allow list',
     (url) => {
       expect(() => parseAllowedUrl(url, createOriginAllowlist([url]))).toThrow(AddressRefused);
     },

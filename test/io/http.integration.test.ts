@@ -192,7 +192,7 @@ describe('a host that does not answer as it should', () => {
     });
   });
 
-  test('an abort ends the call at once, with the caller’s reason', async () => {
+  test('aborting an HTTP call ends it at once, with the caller’s reason', async () => {
     await using server = await serve(() => undefined);
     const abort = new AbortController();
     const call = createGuardedHttp(createOriginAllowlist([server.origin]))(server.origin, { signal: abort.signal });

@@ -99,7 +99,7 @@ describe('OAuth client credentials', () => {
     expect(server.asked).toEqual([]);
   });
 
-  test('a token is reused until shortly before it expires', async () => {
+  test('an OAuth token is reused until shortly before it expires', async () => {
     await using server = await tokenServer(token('one', 300), token('two', 300));
     let at = 1_800_000_000_000;
     const bearer = createTokenProvider(server.auth, API, server.http, () => new Date(at));
@@ -111,7 +111,7 @@ describe('OAuth client credentials', () => {
     expect(server.asked).toHaveLength(2);
   });
 
-  test('a token without an expiry time is fetched anew each time', async () => {
+  test('an OAuth token without an expiry time is fetched anew each time', async () => {
     await using server = await tokenServer(token('one'), token('two'));
     const bearer = createTokenProvider(server.auth, API, server.http, () => new Date());
     expect([await bearer(), await bearer()]).toEqual(['one', 'two']);

@@ -23,6 +23,6 @@ test('failing work is retried after each delay, and then fails with its last err
   expect(await listEvents(4)).toEqual(['pause 1', 'last', 'pause 4', 'failure 3']);
 });
 
-test('an error that is not retryable is thrown at once', async () => {
+test('retry throws at once on an error that is not retryable', async () => {
   expect(await listEvents(2, false)).toEqual(['failure 1']);
 });

@@ -27,7 +27,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(state, { recursive: true }));
 
-test('a checkpoint applies only to its own vault and signing key', async () => {
+test('a verification checkpoint applies only to its own vault and signing key', async () => {
   expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toBeUndefined();
   await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);
   expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toEqual(checkpoint);

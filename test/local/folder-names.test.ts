@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
-test('a large folder is read once, and again when it has changed', async () => {
+test('a large folder’s listing is cached, and read again when the folder has changed', async () => {
   const tree = createFolderTree(root);
   jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000);
   const [first, second] = await Promise.all([listFolderKeys(tree, 'large/'), listFolderKeys(tree, 'large/')]);
@@ -27,7 +27,7 @@ test('a large folder is read once, and again when it has changed', async () => {
   expect(await listFolderKeys(tree, 'large/')).toEqual([...first, 'large/new']);
 });
 
-test('a folder that has just changed is read each time', async () => {
+test('the listing of a folder that has just changed is not cached', async () => {
   const tree = createFolderTree(root);
   jest.spyOn(Date, 'now').mockReturnValue(Date.now() - 60_000);
   expect(await listFolderKeys(tree, 'large/')).not.toBe(await listFolderKeys(tree, 'large/'));

@@ -48,7 +48,7 @@ describe('a listing that is long enough for a thread', () => {
     expect(later).toEqual(all.filter(({ key }) => key > 'a/3'));
   });
 
-  test('a listing fails at a symbolic link', async () => {
+  test('listing a vault fails at a symbolic link', async () => {
     symlinkSync('0-x', join(folder, 'a/999'));
     const listing = Array.fromAsync(createFolderVault(folder).list(''));
     await expect(listing.finally(() => rmSync(join(folder, 'a/999')))).rejects.toThrow(/a\/999 is a symbolic link/);

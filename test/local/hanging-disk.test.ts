@@ -4,7 +4,7 @@ import { FakeTime } from '../fakes/fake-time.ts';
 
 const NEVER = AbortSignal.any([]);
 
-test('work may take hours as long as the disk responds', async () => {
+test('a disk operation may take hours without timing out, as long as the disk responds', async () => {
   const time = new FakeTime('2026-11-21T00:00Z');
   const work = () => time.pause(7200).then(() => 'copied');
   const result = withHangingDiskGuard('/slow', NEVER, work, { pause: time.pause, probe: async () => {} });
@@ -12,7 +12,7 @@ test('work may take hours as long as the disk responds', async () => {
   expect(await result).toBe('copied');
 });
 
-test('a disk that stops answering fails the work, and gets no new work until it answers', async () => {
+test('a disk that stops responding fails the running operation, and gets no new one until it responds', async () => {
   const time = new FakeTime('2026-11-21T00:00Z');
   const disk = Promise.withResolvers<string>();
   let calls = 0;

@@ -23,7 +23,7 @@ test('probing a usable disk leaves it unchanged, with or without a vault', async
   expect(await readdir(join(home, 'vault/.ledgerhold-tmp'))).toEqual([]);
 });
 
-test('a file, and a link to an unmounted disk, each get their own error', async () => {
+test('a vault path that is a file, or a link to an unmounted disk, each get their own error', async () => {
   await writeFile(join(home, 'file'), '');
   await symlink(join(home, 'unmounted/disk'), join(home, 'link'));
   await expect(assertFileSystemSupportsVault(join(home, 'file/vault'))).rejects.toThrow(

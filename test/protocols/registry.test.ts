@@ -16,7 +16,7 @@ test('every protocol’s backup order equals the one that the workflow’s steps
   for (const protocol of protocols) expect(protocol).toMatchObject(getProtocolOrdering(protocol.name));
 });
 
-test('the Lambda steps’ lists name every ledger except chains', () => {
+test('the Lambda steps know every ledger except chains', () => {
   for (const [file, text] of Object.entries(renderLedgerLists())) {
     expect(readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')).toBe(text);
   }

@@ -44,7 +44,7 @@ describe('the permissions of a deployed network', () => {
     ).toEqual([]);
   });
 
-  test('a permission added without a reason is detected', () => {
+  test('an IAM permission added without a reason is detected', () => {
     const spoilt = createExampleApp();
     const role = spoilt.node
       .findAll()

@@ -15,7 +15,7 @@ test.each(Object.entries(renderMonitoringFiles()))(
   },
 );
 
-test('each alarm of serve has a rule, and each rule a runbook', () => {
+test('each alarm of serve has a Prometheus rule, and each rule a runbook', () => {
   const rules = listRules();
   expect(rules.map(({ labels }) => labels.alarm)).toEqual(
     expect.arrayContaining(Object.keys(ALARMS).filter(isServeAlarm)),

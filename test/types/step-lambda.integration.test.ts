@@ -6,7 +6,7 @@ import { expect, test } from '@jest/globals';
 
 const ROOT = join(import.meta.dirname, '../..');
 
-test('an environment, input, output or error that is not in the contract does not compile', () => {
+test('a step with an environment, input, output or error outside its contract does not compile', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-types-'));
   try {
     for (const each of ['lambdas', 'lib', 'src', 'node_modules', 'package.json']) {

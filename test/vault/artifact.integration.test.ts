@@ -86,7 +86,7 @@ describe('a backed-up file', () => {
   );
 
   test.each(['zstd', 'gzip', 'none'] as const)(
-    'a truncated, extended or swapped file is damaged (%s)',
+    'a truncated, extended or swapped file is reported as damaged (%s)',
     async (compress) => {
       const artifact = await stored(createSampleBytes(100_000), { compress });
       const other = await stored(createSampleBytes(100_001), { compress });

@@ -39,7 +39,7 @@ describe('records of reads and restore tests', () => {
     expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
   });
 
-  test('a chain counts as read when all its blocks are, as of the oldest read', async () => {
+  test('a chain counts as verified once all its blocks were read, as of the oldest read', async () => {
     const { record, load } = await createRecords();
     await record(1, [{ kind: 'read', blocks: [0, 99], files: [] }]);
     await record(2, [{ kind: 'read', blocks: [200, 299], files: [] }]);
@@ -81,7 +81,7 @@ describe('records of reads and restore tests', () => {
   });
 
   test.each(['forged', 'damaged', 'replayed'])(
-    'a %s record of checks is reported, and clears no known damage',
+    'a %s verification record is reported, and clears no known damage',
     async (kind) => {
       const { record, load, vault } = await createRecords();
       await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
@@ -97,7 +97,7 @@ describe('records of reads and restore tests', () => {
     },
   );
 
-  test('each of many backups that failed a test stays marked', async () => {
+  test('many backups that failed a restore test all stay marked as failed', async () => {
     const { record, load } = await createRecords();
     await record(
       1,

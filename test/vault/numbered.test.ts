@@ -44,7 +44,7 @@ test('the search for the newest document also finds the highest possible number,
   }
 });
 
-test('finding the newest number takes one listing from a known position, and few after ten years', async () => {
+test('finding the newest document takes one listing from a known position, and few after ten years', async () => {
   const { vault, listings } = filled(Array.from({ length: 21_900 }, (_, n) => n + 1));
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);

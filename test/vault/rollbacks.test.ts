@@ -107,16 +107,19 @@ describe('a ledger position that goes backwards', () => {
   test.each([
     [100, []],
     [99, [2]],
-  ])('a drop to %i counts as caused by a restore only down to the restored backup’s position', async (end, kept) => {
-    const { vault, backUp, listKept, recordRestore } = createNode();
-    await backUp(1, at(100));
-    await backUp(2, at(207));
-    const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
-    const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
-    await recordRestore(3, { set: 'toy-1/1', manifest, databases });
-    await backUp(4, at(end));
-    expect(await listKept()).toEqual(kept);
-  });
+  ])(
+    'a ledger position that drops to %i is explained by a restore only down to the restored backup’s position',
+    async (end, kept) => {
+      const { vault, backUp, listKept, recordRestore } = createNode();
+      await backUp(1, at(100));
+      await backUp(2, at(207));
+      const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
+      const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
+      await recordRestore(3, { set: 'toy-1/1', manifest, databases });
+      await backUp(4, at(end));
+      expect(await listKept()).toEqual(kept);
+    },
+  );
 
   test('a ledger rollback is not explained by a restore that is dated in the future', async () => {
     const { backUp, listKept, recordRestore } = createNode();

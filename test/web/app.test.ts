@@ -41,13 +41,13 @@ describe('sign-in', () => {
     expect((await signIn(codes[1])).status).toBe(200);
   });
 
-  test('an unused link still works the next day', async () => {
+  test('an unused sign-in link still works the next day', async () => {
     const { signIn, codes, wait } = await startApp();
     wait(24 * 3600);
     expect((await signIn(codes[1])).status).toBe(200);
   });
 
-  test('a session ends after 12 hours, or by signing out', async () => {
+  test('a console session ends after 12 hours, or by signing out', async () => {
     const old = await startApp();
     expect((await old.send('GET', '/api/state', old.session)).status).toBe(200);
     old.wait(12 * 3600);

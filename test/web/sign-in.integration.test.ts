@@ -87,7 +87,7 @@ test('the console works whether or not a proxy strips its path', async () => {
     expect(await getStatus(path)).toBe(200);
 });
 
-test('a viewer reads, but can neither act, download nor empty the cache', async () => {
+test('a viewer can read the console, but cannot act, download or clear the cache', async () => {
   const { signIn, send, getStatus, service } = await startConsole();
   await signIn('viewer');
   expect(await (await send('api/state')).json()).toMatchObject({ person: { role: 'viewer' }, actions: [] });

@@ -107,7 +107,7 @@ describe('reading a restore test’s RDS instance', () => {
   });
 
   test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])(
-    'the copy of %s has a name that is valid for a Multi-AZ cluster',
+    'the restore test’s copy of %s has a name that is valid for a Multi-AZ cluster',
     (name) => {
       const { beside } = buildIsolatedRestoreTarget(
         { ...target.snapshot, component: ComponentName.parse(name) },

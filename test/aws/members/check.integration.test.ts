@@ -230,13 +230,13 @@ describe('a bucket that passed an earlier check', () => {
     },
   );
 
-  test('the first check of a registration never reports the bucket as emptied', async () => {
+  test('a newly registered bucket is never reported as emptied at its first check', async () => {
     empty();
     expect(await check()).toEqual([]);
   });
 });
 
-test('versioning is enough on a server whose policies cannot forbid overwrites', async () => {
+test('a versioned bucket passes the check on a server whose policies cannot forbid overwrites', async () => {
   allowing(({ operation, key }) => operation === 'PutObject' && key.startsWith(PREFIX));
   expect(await names({ otherServer: true })).toEqual([]);
   const s3 = fixture.fake.memory.answer;

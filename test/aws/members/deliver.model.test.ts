@@ -278,7 +278,7 @@ if (binary === undefined) {
       if (seeds.length > 1) expect([...s3.line.met.keys()].sort()).toEqual([...PROXY_FAULTS].sort());
     }, 1_200_000);
 
-    test('delivers 500 files to ten members', async () => {
+    test('500 files are delivered to the buckets of ten members', async () => {
       const history = await historyOf([[100, 100], [100, 100], [100]], 1);
       const files = history.stages.flat().filter(([key]) => key.endsWith('.rlp'));
       expect(files).toHaveLength(500);

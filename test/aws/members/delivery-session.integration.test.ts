@@ -154,7 +154,7 @@ describe('the session of a delivery', () => {
     expect(await allows(checking, 's3:GetObject', CANARY)).toBe(false);
   });
 
-  test('the policy fits the STS size limit with the longest names', async () => {
+  test('a delivery’s session policy fits the STS size limit with the longest names', async () => {
     const long = {
       ...checking,
       bucket: 'b'.repeat(63),

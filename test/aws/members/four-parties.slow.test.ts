@@ -197,7 +197,7 @@ if (binary === undefined) {
       expect(await fixture.share('bank-a').get(item.key)).toBeUndefined();
     });
 
-    test('the server also rejects an upload whose bytes differ from the manifest', async () => {
+    test('the S3 server itself rejects an upload whose bytes differ from the manifest', async () => {
       const sealed = Buffer.from('sealed');
       const other = Buffer.from('forged');
       const item = { key: 'forged', size: 6, sha256: sha256(sealed), kind: 'file' as const };
@@ -264,11 +264,11 @@ if (binary === undefined) {
 
     // That the policy keeps us from overwriting is not shown here: no server that can be had knows `s3:if-none-match`,
     // nor the condition of a copy. The fake over HTTP and the simulation of IAM show it.
-    test('a check accepts versioning if the server has no conditional writes', async () => {
+    test('the bucket check accepts versioning if the server has no conditional writes', async () => {
       expect(await fixture.destination('bank-b', { copies: false }).check()).toEqual([]);
     });
 
-    test('a check reports buckets that let us delete or write anywhere', async () => {
+    test('the bucket check reports buckets that let us delete or write anywhere', async () => {
       const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-open';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));

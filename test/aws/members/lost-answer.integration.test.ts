@@ -45,7 +45,7 @@ describe('a response that is lost after the object was created', () => {
     expect(await fixture.streaming.put(claim, bytes, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
   });
 
-  test('an object is recognized as someone else’s if our multipart upload is still open', async () => {
+  test('after a lost response, an existing object counts as someone else’s if our multipart upload is still open', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop');
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'CompleteMultipartUpload') fixture.lay(PREFIX + KEY, Buffer.from('theirs'));
@@ -61,7 +61,7 @@ describe('a response that is lost after the object was created', () => {
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('the outcome is unknown if the response to aborting the upload was lost too', async () => {
+  test('a write’s outcome is unknown if the responses to both completing and aborting it were lost', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', 'drop after');

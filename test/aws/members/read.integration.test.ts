@@ -25,7 +25,7 @@ const read = async (key = 'chain/x') => {
 const mayRead = () => fixture.streaming.mayRead?.(never);
 const errorOf = (work: Promise<unknown> | undefined) => Promise.resolve(work).catch((error: unknown) => error);
 
-test('S3 denies missing and forbidden objects alike, so read permission decides which it is', async () => {
+test('when S3 denies a read, our read permission decides whether the object is missing or forbidden', async () => {
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([bytes, undefined, true]);
   fixture.fake.memory.allows = isAllowedAddOnly;
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
@@ -44,7 +44,7 @@ test('a test object with unexpected content is not accepted as ours', async () =
   expect(await mayRead()).toBe(false);
 });
 
-test('server errors are retried, and a broken connection says nothing about the object', async () => {
+test('reading a member’s bucket retries server errors, and does not take a broken connection for a missing object', async () => {
   fixture.fake.plan('GetObject', { status: 503, code: 'SlowDown' }, 2);
   expect(await read()).toEqual(bytes);
   fixture.fake.plan('GetObject', 'cut');
@@ -62,7 +62,7 @@ test('a missing bucket, or another owner’s, is an error and not just unreadabl
   expect(((await errorOf(read())) as MemberRefused).fault.name).toBe('NO_SUCH_BUCKET');
 });
 
-test('an abort ends the read with its reason', async () => {
+test('aborting a read from a member’s bucket rejects with the abort reason', async () => {
   fixture.fake.plan('GetObject', 'stall');
   const reason = new Error('interrupted');
   const controller = new AbortController();

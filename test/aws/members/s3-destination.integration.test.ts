@@ -104,7 +104,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(begun.map(({ headers }) => headers['x-amz-server-side-encryption'])).toEqual(['AES256']);
   });
 
-  test('a member’s key is requested and confirmed by its full ARN', async () => {
+  test('a member’s KMS key is requested and confirmed by its full ARN', async () => {
     const kmsKey = MEMBERS_KEY;
     const options = { ...fixture.options, kmsKey };
     fixture.streaming = createS3Destination(options, fixture.clock);
@@ -113,7 +113,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(await send()).toMatchObject({ outcome: 'written', encryption: MEMBERS_KEY });
   });
 
-  test('writes to a bucket with default Object Lock', async () => {
+  test('delivery can write to a bucket with default Object Lock', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await send()).toMatchObject({ outcome: 'written' });
   });
@@ -171,7 +171,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   test.each([
     ['PreconditionFailed', { outcome: 'there' }],
     ['AccessDenied', 'ACCESS_DENIED'],
-  ])('%s inside an HTTP 200 is recognized at once', async (code, means) => {
+  ])('the S3 error %s inside an HTTP 200 response is recognized at once', async (code, means) => {
     if (commit === 'PutObject') return;
     fixture.fake.plan(commit, { status: 200, code });
     const end = await send().catch(({ fault }: MemberRefused) => fault.name);
@@ -314,7 +314,7 @@ describe('copying a file to a member’s bucket', () => {
     expect(fixture.fake.memory.objects.get(PREFIX + KEY)?.metadata).toEqual({});
   });
 
-  test('an object that was already read is uploaded, so that S3 gets its digest', async () => {
+  test('an object that is already in memory is uploaded instead of copied, so that S3 gets its digest', async () => {
     expect(await put(fixture.copying, { ...item, kind: 'document', bytes: body })).toMatchObject({
       outcome: 'written',
     });
@@ -389,7 +389,7 @@ describe('copying a file to a member’s bucket', () => {
   });
 });
 
-test('a missing key permission is reported as such, though S3 says AccessDenied', async () => {
+test('a missing KMS permission is reported as one, though S3 only says AccessDenied', async () => {
   const message = 'not authorized to perform: kms:GenerateDataKey on this resource';
   fixture.fake.plan('PutObject', { status: 403, code: 'AccessDenied', message });
   expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');
@@ -419,7 +419,7 @@ describe('the policy of the member', () => {
     expect(fixture.held(KEY)).toEqual(body);
   });
 
-  test('delivery never tries to read, list or delete', async () => {
+  test('delivery never tries to read, list or delete in a member’s bucket', async () => {
     const asked = new Set<string>();
     fixture.fake.memory.allows = (request) => {
       if (!isAllowedAddOnly(request)) asked.add(request.operation);

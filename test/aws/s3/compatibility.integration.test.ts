@@ -32,7 +32,7 @@ const without = (request: S3Request, header: string): S3Request => ({
   headers: { ...request.headers, [header]: undefined },
 });
 
-test('an S3-compatible server is probed once; afterwards one listing is enough', async () => {
+test('an S3-compatible server’s features are probed only once; later checks need one listing', async () => {
   expect(await tried()).toBe(true);
   const first = fake.log.length;
   expect(await tried()).toBe(true);
@@ -44,7 +44,7 @@ test('an S3-compatible server is probed once; afterwards one listing is enough',
 test.each([
   ['any write', /^PutObject$/, 'overwrites'],
   ['an upload in parts', /^CompleteMultipartUpload$/, 'overwrites'],
-])('a server that ignores the write condition of %s is refused every time', async (_, operation, word) => {
+])('an S3 server that ignores the write condition of %s is refused every time', async (_, operation, word) => {
   otherwise((request, s3) => s3(operation.test(request.operation) ? without(request, 'if-none-match') : request));
   for (let run = 1; run <= 2; run += 1) {
     await expect(tried()).rejects.toMatchObject({ name: 'VaultUnfit', message: expect.stringContaining(word) });
@@ -52,7 +52,7 @@ test.each([
 });
 
 test.each([501, 400])(
-  'a server that answers a conditional write with %i is refused, naming the missing feature',
+  'an S3 server that answers a conditional write with %i is refused, naming the missing feature',
   async (status) => {
     otherwise((request, s3) => (request.headers['if-none-match'] === undefined ? s3(request) : { status }));
     const words = expect.stringContaining(`${status} to If-None-Match`);
@@ -69,12 +69,12 @@ test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
   },
 );
 
-test('a server that denies every write is not blamed for lacking conditional writes', async () => {
+test('an S3 server that denies every write is not blamed for lacking conditional writes', async () => {
   otherwise((request, s3) => (request.operation === 'PutObject' ? { status: 400 } : s3(request)));
   await expect(tried()).rejects.toMatchObject({ name: 'VaultUnavailable' });
 });
 
-test('a server whose listings lag behind writes is refused', async () => {
+test('an S3 server whose listings lag behind writes is refused', async () => {
   let before: S3Response | undefined;
   let now: S3Response | undefined;
   otherwise((request, s3) => {
@@ -88,7 +88,7 @@ test('a server whose listings lag behind writes is refused', async () => {
 test.each([
   ['start-after', 'after a key'],
   ['continuation-token', 'next page'],
-])('a server that does not check %s is refused', async (parameter, word) => {
+])('an S3 server that does not check %s is refused', async (parameter, word) => {
   otherwise((request, s3) => {
     const query = new URLSearchParams(request.query);
     query.delete(parameter);

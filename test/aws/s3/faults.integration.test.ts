@@ -130,14 +130,14 @@ const sha256 = (bytes: Buffer | undefined): string =>
     .digest('hex');
 
 describe('a server that is busy', () => {
-  test('a request to a busy server is retried', async () => {
+  test('a request to a busy S3 server is retried', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, 2);
     fake.plan('UploadPart', { status: 500, code: 'InternalError' }, 2);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
     expect((await createS3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
   });
 
-  test('a server that stays busy is unavailable, and nothing is stored', async () => {
+  test('an S3 server that stays busy is unavailable, and nothing is stored', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, RETRIES);
     expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('later');
     fake.plan('UploadPart', { status: 503, code: 'ServiceUnavailable' }, 3 * RETRIES);
@@ -186,7 +186,7 @@ describe('bytes damaged in transit', () => {
     expect((await refusalOf(createS3Vault(options).get('x'))).message).toContain('did not arrive completely');
   });
 
-  test('damage after bytes were passed on is a transfer error, not damage in the vault', async () => {
+  test('corruption late in a download is reported as a transfer error, not as damage in the vault', async () => {
     const { sha256: digest } = await createS3Vault(options).writeOnce('big', large());
     fake.plan('GetObject', 'flip');
     expect((await refusalOf(all(createS3Vault(options).read('big')))).message).toContain('did not arrive completely');
@@ -287,7 +287,7 @@ describe('a request that S3 refuses', () => {
     }
   });
 
-  test('throttling through all retries advises trying later', async () => {
+  test('the error advises trying later if S3 throttles every retry', async () => {
     client.destroy();
     client = new S3Client({ ...connection(), forcePathStyle: true, maxAttempts: 1 });
     fake.plan('PutObject', { status: 503, code: 'SlowDown' });

@@ -72,7 +72,7 @@ describe('a server-side copy of a large S3 object', () => {
     expect(seen('CompleteMultipartUpload').map(({ headers }) => headers['if-none-match'])).toEqual(['*']);
   });
 
-  test('a copy in one part has no byte range', async () => {
+  test('a server-side copy with a single part sends no byte range', async () => {
     await createS3MultipartCopier(from, to, body.length).copy('a/b+c', digest, never);
     expect(seen('UploadPartCopy').map(({ headers }) => headers['x-amz-copy-source-range'])).toEqual([undefined]);
     expect(stored()).toEqual(body);

@@ -92,7 +92,7 @@ if (binary === undefined) {
       await expect(client.send(new PutObjectCommand(request))).rejects.toMatchObject({ name: 'BadDigest' });
     });
 
-    test('exactly one of 20 writers on separate connections wins', async () => {
+    test('exactly one of 20 concurrent writers of the same S3 key wins', async () => {
       const clients = Array.from({ length: 20 }, () => createS3Client(server));
       const won = await Promise.all(
         clients.map((each, index) => createS3Vault({ ...options, client: each }).putOnce('race', Buffer.from([index]))),
@@ -115,7 +115,7 @@ if (binary === undefined) {
       expect(await createS3Vault(options).stat('foreign')).toBeUndefined();
     });
 
-    test('a missing bucket is unavailable, not empty', async () => {
+    test('a missing bucket is reported as unavailable, not as empty', async () => {
       const vault = createS3Vault({ client, bucket: 'no-such-bucket' });
       const listing = async () => {
         for await (const { key } of vault.list('')) expect(key).toBeUndefined();

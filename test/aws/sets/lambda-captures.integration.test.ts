@@ -95,7 +95,7 @@ describe('backing up a component in a Lambda', () => {
     });
   });
 
-  test('a repeated start fetches again, and keeps what the first start stored', async () => {
+  test('repeating a Lambda’s start step fetches the data again, and keeps what the first call stored', async () => {
     const keys: unknown[] = [];
     for (let n = 0; n < 3; n++) {
       const handle = await captures().start(order('identities'));
@@ -104,7 +104,7 @@ describe('backing up a component in a Lambda', () => {
     expect(new Set(keys).size).toBe(3);
   });
 
-  test('a KMS outage keeps its error, so that the step is retried', async () => {
+  test('a KMS outage is rethrown unchanged, so that the step is retried', async () => {
     const throttled: Encryption = {
       encoding: 'kms-envelope-v1',
       filter: () => () =>
@@ -149,7 +149,7 @@ describe('a component’s source on AWS', () => {
     place: undefined,
   });
 
-  test('the source of identities is their endpoint, and can be backed up', () => {
+  test('a validator’s identities can be backed up on AWS from their HTTP endpoint', () => {
     const source = { identities: { url: 'https://validator.example.com/api/validator/', auth } };
     expect(createCaptureSourceByKind(source, reach())).toEqual({
       kind: 'identities',
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a source that is backed up elsewhere is described, but cannot be started', () => {
+  test('a component that is backed up outside AWS is described, but a Lambda cannot start its backup', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();

@@ -42,7 +42,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, stored.versionId)).toEqual([CANDIDATE]);
   });
 
-  test('a repeated call for the same file adds no version, and a new fetch gets its own', async () => {
+  test('storing the same file twice adds no secret version, and a new fetch gets its own', async () => {
     const fake = fakeWith();
     const first = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     expect(await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact)).toEqual(first);
@@ -100,7 +100,7 @@ describe('storeCandidateSecretVersion', () => {
     ['InternalServiceError', 'SecretsUnavailable', 'external'],
     ['ThrottlingException', 'SecretsUnavailable', 'external'],
     ['TimeoutError', 'SecretsUnavailable', 'external'],
-  ])('%s is a named error that does not print the secret', async (awsName, name, kind) => {
+  ])('%s from Secrets Manager becomes a named error that does not print the secret', async (awsName, name, kind) => {
     const fake = fakeWith();
     fake.mock.on(PutSecretValueCommand).callsFake(({ SecretString }) => {
       throw Object.assign(new Error(`Value '${SecretString}' and ${body.toString()}`), { name: awsName });

@@ -171,13 +171,13 @@ describe('the RDS database to snapshot', () => {
     ['deleting', 'SourceUnusable'],
     ['inaccessible-encryption-credentials-recoverable', 'SourceUnusable'],
     ['on-holiday', 'UnknownStatus'],
-  ])('a database that is %s fails with %s, and its state is reported', async (status, name) => {
+  ])('snapshotting a database that is %s fails with %s, and reports its state', async (status, name) => {
     rds.addInstance('ledger', {}, holdStatus(status));
     await refused(name, status);
     expect(created()).toHaveLength(0);
   });
 
-  test('a database that becomes busy is waited for, and one that optimizes storage is snapshotted', async () => {
+  test('a database that becomes busy fails with DatabaseBusy, and one that optimizes its storage is snapshotted', async () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' ? { code: 'InvalidDBInstanceState' } : undefined));
     await refused('DatabaseBusy', 'ledger');
     rds.onCall(() => undefined);
@@ -185,7 +185,7 @@ describe('the RDS database to snapshot', () => {
     await expect(start()).resolves.toContain(ID);
   });
 
-  test('a replica, a wrong kind or a missing database is refused before any snapshot request', async () => {
+  test('a read replica, a database of the wrong kind or a missing one is refused before any snapshot request', async () => {
     rds.addInstance('replica', { ReadReplicaSourceDBInstanceIdentifier: 'ledger' });
     rds.addInstance('member', { DBClusterIdentifier: 'aurora' });
     rds.addCluster('aurora');
@@ -199,7 +199,7 @@ describe('the RDS database to snapshot', () => {
     expect(created()).toHaveLength(0);
   });
 
-  test('the default key is refused if snapshots must be copied, and a disabled key is reported', async () => {
+  test('the default RDS key is refused if snapshots must be copied, and a disabled key is reported', async () => {
     const { KmsKeyId = '' } = rds.state.instances.get('ledger')?.shape ?? {};
     const address = { kind: 'instance', id: 'ledger' } as const;
     await expect(start(address, { isDefaultKey: async (key) => key === KmsKeyId })).rejects.toThrow('default key');
@@ -207,7 +207,7 @@ describe('the RDS database to snapshot', () => {
     await refused('SourceUnusable', 'cannot use the KMS key', address);
   });
 
-  test('quota and throttling errors are reported as such, and permanent errors are not', async () => {
+  test('only real quota and throttling errors from RDS are reported as such', async () => {
     rds.state.quota = 0;
     await refused('SourceUnusable', 'no more snapshots');
     for (const [code, name] of [
@@ -298,13 +298,13 @@ describe('evidence that an earlier snapshot came first', () => {
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in a status that nobody knows', () => turned('napping')],
-  ])('a snapshot that is %s does not prove the order', async (_, damage) => {
+  ])('an earlier snapshot that is %s does not count as proof that it was taken first', async (_, damage) => {
     const receipt = await predecessor();
     damage();
     await expect(ends().attest(receipt)).rejects.toBeInstanceOf(PredecessorNotEnded);
   });
 
-  test('a snapshot that belongs to another reference does not prove the order', async () => {
+  test('a snapshot that belongs to another backup reference does not count as proof that it was taken first', async () => {
     const receipt = await predecessor();
     const key = `${order.prefix}participant.snapshot.json`;
     const { value } = (await readDocument(vault, key, SnapshotReference)) ?? {};

@@ -42,7 +42,7 @@ const tagsOf = (of: RdsTarget) =>
   Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
 
 describe('restoring an RDS snapshot', () => {
-  test('restores an instance with the old one’s settings, and waits until it is available', async () => {
+  test('an RDS instance is restored with the old one’s settings, and awaited until it is available', async () => {
     const instance = await target({ kind: 'instance', id: 'ledger' });
     const { steps, step } = await runRestoreSteps(instance, place);
     expect(steps).toEqual(['restore', 'wait', 'done']);
@@ -67,7 +67,7 @@ describe('restoring an RDS snapshot', () => {
     ]);
   });
 
-  test('restores Aurora Serverless v2 with the source’s capacity range, or a wide one for an older backup', async () => {
+  test('Aurora Serverless v2 is restored with the source’s capacity range, or a wide one for an older backup', async () => {
     rds.addCluster('scaling', {
       DBClusterMembers: [{ DBInstanceIdentifier: 'scaled', IsClusterWriter: true }],
       ServerlessV2ScalingConfiguration: { MinCapacity: 2, MaxCapacity: 16 },
@@ -85,7 +85,7 @@ describe('restoring an RDS snapshot', () => {
     ]);
   });
 
-  test('an Aurora cluster gets an instance of the old writer’s class, so that it is reachable', async () => {
+  test('a restored Aurora cluster gets an instance of the old writer’s class, so that it is reachable', async () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
     const { steps, step } = await runRestoreSteps(cluster, place);
     // RDS takes instances only into a cluster that is available.
@@ -112,7 +112,7 @@ describe('restoring an RDS snapshot', () => {
     ]);
   });
 
-  test('restores a Multi-AZ cluster with instances of the given class', async () => {
+  test('a Multi-AZ cluster is restored with instances of the given class', async () => {
     const { steps, found } = await runRestoreSteps(await target({ kind: 'cluster', id: 'multi-az' }), place);
     expect(steps).toEqual(['restore', 'wait', 'done']);
     expect(found?.members).toHaveLength(3);
@@ -120,7 +120,7 @@ describe('restoring an RDS snapshot', () => {
     expect(asked('CreateDBInstance')).toEqual([]);
   });
 
-  test('a Multi-AZ cluster gets no public address, from a snapshot or a point in time', async () => {
+  test('a restored Multi-AZ cluster gets no public address, from a snapshot or a point in time', async () => {
     const cluster = await target({ kind: 'cluster', id: 'multi-az' });
     const log = { source: 'multi-az', to: Instant.parse(new Date(time).toISOString()) };
     await runRestoreSteps(cluster, place);
@@ -134,7 +134,7 @@ describe('restoring an RDS snapshot', () => {
     ['cluster', 'aurora', 'RestoreDBClusterFromSnapshot'],
     ['cluster', 'aurora', 'CreateDBInstance'],
   ] as const)(
-    'restoring %s %s continues with its own resources if the response to %s is lost',
+    'restoring %s %s reuses the resources it created if the response to %s is lost',
     async (kind, id, action) => {
       const own = await target({ kind, id });
       rds.onCall((call) => (call.action === action && asked(action).length === 1 ? 'answer lost' : undefined));
@@ -263,7 +263,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('reports what cannot be restored: a cluster’s throughput, and tags beyond the limit of RDS', async () => {
+  test('an RDS restore reports what cannot be restored: a cluster’s throughput, and tags beyond the limit of RDS', async () => {
     const TagList = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n + 10}`, Value: '' }));
     const storage = { StorageType: 'gp3', Iops: 12_000, StorageThroughput: 750, AllocatedStorage: 500 };
     rds.addCluster('full', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', TagList, ...storage });
@@ -275,7 +275,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('a backup from an early release lacks these settings, and the restore says so', async () => {
+  test('restoring an early release’s backup says that it recorded no storage settings', async () => {
     const { snapshot } = await target({ kind: 'instance', id: 'ledger' });
     const { tags: _, ...settings } = snapshot.settings;
     expect(describeSettingsNotRestored({ ...snapshot, settings })).toEqual([

@@ -71,7 +71,7 @@ describe('servers whose writers are stopped', () => {
     },
   );
 
-  test('waiting for snapshots stops as soon as something writes', async () => {
+  test('waiting for snapshots stops as soon as a client writes to the database', async () => {
     const written = capture([ledger], async () => {
       throw new NotQuiet('participant', '1 rows were changed');
     });

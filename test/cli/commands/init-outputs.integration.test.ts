@@ -39,7 +39,7 @@ test('adding the stack’s outputs makes a CDK-only config usable by the command
   });
 });
 
-test('existing values are replaced in place, and comments, earlier keys and other encryption stay', async () => {
+test('adding a stack’s outputs to a config replaces existing values, and keeps comments and other settings', async () => {
   const before = `network: acme # the name
 vault:
   s3: { bucket: set-after-the-deployment, prefix: acme, region: eu-central-1 }
@@ -65,7 +65,7 @@ test.each([
   ['another network', `network: acme-2\n${NODES}`, 'outputs.json', 'the outputs have no vault of acme-2'],
   ['a file without outputs', `network: acme\n${NODES}`, 'ledgerhold.yaml', 'the outputs have no vault of acme'],
   ['a missing file', `network: acme\n${NODES}`, 'missing.json', 'the outputs missing.json cannot be read'],
-])('%s is refused, and the config stays as it was', async (_, text, outputs, why) => {
+])('adding stack outputs is refused for %s, and the config stays unchanged', async (_, text, outputs, why) => {
   const result = await connect(text, outputs);
   expect(result).toMatchObject({ exit: 2 });
   expect(result.json()).toMatchObject({ code: 'OUTPUTS_MISSING' });

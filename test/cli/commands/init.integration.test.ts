@@ -94,7 +94,7 @@ describe('placeholders in a generated config', () => {
     },
   );
 
-  test('placeholders of the last release are found', async () => {
+  test('placeholders that the last release’s init wrote are still detected', async () => {
     expect(listPaths(await readReleased('splice-validator'))).toEqual(['encryption.recipients[0]']);
     expect(listPaths(await readReleased('splice-sv'))).toEqual([
       'encryption.recipients[0]',

@@ -35,7 +35,7 @@ describeWhereKnown('postgres install', () => {
   test.each([
     ['9', 'NoPostgresPackage'],
     ['16.2', 'UsageError'],
-  ])('installing version %s is refused', async (version, name) => {
+  ])('installing PostgreSQL version %s is refused', async (version, name) => {
     const refused = await install(version, '--json');
     expect([refused.exit, refused.json()]).toEqual([
       2,

@@ -41,7 +41,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     return { ctx, read, log: () => events.map(({ message }) => message).join('\n') };
   }
 
-  test('a restore test without disk space fails no backup, and says what to do', async () => {
+  test('a restore test that lacks disk space does not mark the backup as failed, and says what to do', async () => {
     const { ctx, read, log } = await load(0, 'missing');
     expect(await serveOnce(ctx)).toMatchObject({ errors: [], slots: [{ end: { state: 'done' } }] });
     expect(log()).toMatch(/restore test of validator-1\/1 was not run: .*restoreTests\.dir/);

@@ -68,14 +68,14 @@ test('the alarms page matches the alarm table (node scripts/document-alarms.ts)'
 });
 
 describe('an alarm on AWS', () => {
-  test.each(awsAlarms)('%s is evaluated within the limits of CloudWatch', (name) => {
+  test.each(awsAlarms)('the alarm %s is evaluated within the limits of CloudWatch', (name) => {
     const { periodSeconds, periods } = getCloudWatchAlarmRule(name);
     expect([10, 20, 30].includes(periodSeconds) || periodSeconds % 60 === 0).toBe(true);
     // A day in all, or seven if a period has an hour or more.
     expect(periods * periodSeconds).toBeLessThanOrEqual(periodSeconds >= 3600 ? 604_800 : 86_400);
   });
 
-  test.each(awsAlarms)('%s, or another alarm, is raised when its metric is missing', (name) => {
+  test.each(awsAlarms)('the alarm %s, or another alarm, is raised when its metric is missing', (name) => {
     const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = getCloudWatchAlarmRule(name);
     if (metric.namespace !== 'Ledgerhold' && breaches === 'below') {
       // Successes are counted: none is what must be told, and one late run is none in its hour.

@@ -36,7 +36,7 @@ test('a month’s chain cost includes the runs, the hourly check and the whole h
   expect(twice?.dollars).toBeCloseTo(3.2 * prices.s3PerGigabyteMonth + 0.6 * 0.02, 6);
 });
 
-test('a locally exported chain costs only its storage, and no chain costs nothing', () => {
+test('a locally exported chain costs only its storage, and a network without chains has no chain cost', () => {
   expect(linesOf([{ ...chain, onAws: false }]).map(({ what }) => what)).toEqual(['Chains in S3']);
   expect(linesOf([])).toEqual([]);
 });

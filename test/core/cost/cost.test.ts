@@ -113,7 +113,7 @@ describe('the cost estimate’s request counts', () => {
 });
 
 describe('the monthly cost estimate', () => {
-  test('counts each database of each restore test, and nothing for nodes without restore tests', () => {
+  test('the cost estimate counts each database of each restore test, and nothing for nodes without restore tests', () => {
     const costOf = (...nodes: NodeLoad[]) =>
       estimateMonthlyCost({ backup: definition }, load(...nodes), prices).lines.find(({ what }) => what === 'Drills');
     expect(costOf(validator)).toBeUndefined();
@@ -134,7 +134,7 @@ describe('the monthly cost estimate', () => {
     expect(lines[0]).toMatchObject({ what: 'Step Functions', dollars: (transitions / 1000) * 0.025 });
   });
 
-  test('the total is the sum of its explained lines, and the run cost doubles with the runs', () => {
+  test('the total cost is the sum of its explained lines, and the run cost doubles with the runs', () => {
     const once = estimateMonthlyCost({ backup: definition }, load(validator), prices);
     const twice = estimateMonthlyCost({ backup: definition }, load({ ...validator, everySeconds: 2 * 3600 }), prices);
     expect(once.total).toBeCloseTo(once.lines.reduce((total, { dollars }) => total + dollars, 0));
@@ -159,7 +159,7 @@ describe('the monthly cost estimate', () => {
     expect(found?.dollars).toBeCloseTo(20 * prices.rdsSnapshotPerGibibyteMonth + 50 * 0.021);
   });
 
-  test('includes the second vault’s copies, Aurora’s in full, and cross-Region transfer', () => {
+  test('the cost estimate includes the second vault’s copies, Aurora’s in full, and cross-Region transfer', () => {
     const node = { ...validator, everySeconds: 86_400, setsKept: 11, auroraGibibytes: [50] };
     const priceCopies = (snapshotCopies: 'same Region' | 'other Region' | undefined) =>
       estimateMonthlyCost({ backup: definition }, { ...load(node), snapshotCopies }, prices)

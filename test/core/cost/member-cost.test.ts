@@ -101,7 +101,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
     expect(Math.abs(turn.writes - expected.writes)).toBeLessThanOrEqual(2);
   });
 
-  test('the estimated states match the state machine', () => {
+  test('the estimated number of state transitions matches the state machine', () => {
     const { States, StartAt } = loadBuiltWorkflow('member-delivery') as {
       States: Record<string, object>;
       StartAt: string;

@@ -38,7 +38,7 @@ test.each([
   [7 * DAY, { keepLast: 4 }, 14],
   [DAY, {}, 14],
 ])(
-  'every %i s with %j and a lock of %i days: the estimate is within 20 percent after a month and a year',
+  'stored backups every %i s with %j and a %i-day lock are estimated within 20 percent after a month and a year',
   (everySeconds, keep, lockDays) => {
     for (const days of [30, 365]) {
       const ratio =

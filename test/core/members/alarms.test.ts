@@ -30,7 +30,7 @@ describe('the alarms of a member', () => {
     ]);
   });
 
-  test('a backfill is stalled after two hours without progress', () => {
+  test('a member’s initial delivery counts as stalled after two hours without progress', () => {
     const behindSince = [at(0)];
     expect(raised({ behindSince, lastReceiptAt: null }, 4)).toEqual([]);
     expect(raised({ behindSince, lastReceiptAt: null }, 5)).toEqual(['BACKFILL_STALLED']);
@@ -39,7 +39,7 @@ describe('the alarms of a member', () => {
     expect(raised({ behindSince, lastReceiptAt: at(1) }, 5)).toEqual(['BACKFILL_STALLED']);
   });
 
-  test('an unrequested suspension raises its alarm and no other', () => {
+  test('a member that was suspended by a fault raises the suspension alarm and no other', () => {
     expect(raised({ state: 'suspended', fault: fault('TAMPERED'), behindSince: [at(5)] }, 23)).toEqual([
       'MEMBER_SUSPENDED',
     ]);

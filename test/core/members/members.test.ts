@@ -32,7 +32,7 @@ describe('the life of a member', () => {
     expect(after(...registered)).toMatchObject({ state: 'active', since: 1, wasSound: true });
   });
 
-  test('adding chains starts a backfill, and removing chains does not', () => {
+  test('adding chains to a member starts delivering their history, and removing chains does not', () => {
     const later = new Date('2026-11-02T00:00:00Z');
     const some = after(...registered, { what: 'set', chains: ['a', 'b'] });
     const since = (chains: string[] | null) => applyMemberAction(some, { what: 'set', chains }, 9, later).targetSince;

@@ -104,12 +104,12 @@ describe('choosing a backup by name', () => {
     }
   });
 
-  test('a missing backup is reported as missing', () => {
+  test('restoring a named backup that does not exist says so', () => {
     expect(choose([set(1, 1)], { set: 'validator-1/9' })).toMatchObject({ ok: false, hazards: [{ hazard: 'absent' }] });
   });
 });
 
-test('a refusal lists the skipped backups, and how to accept the risk if possible', () => {
+test('a refused restore lists the skipped backups, and how to accept the risk if possible', () => {
   const refusal = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) => {
     const choice = choose(candidates, wish);
     if (choice.ok) throw new Error('chosen');

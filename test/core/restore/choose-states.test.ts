@@ -77,7 +77,7 @@ describe('choosing backups after a loss', () => {
     expect(reasons(decided, 'bank/app')).toEqual(['it is 59 ahead of bank/participant of bank/2']);
   });
 
-  test('a lost participant rolls back its own app, but never a surviving source', () => {
+  test('losing a participant rolls back its own app, but never a surviving sequencer', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets, { position: 15 }),
       part('bank/participant', participantSets),
@@ -225,7 +225,7 @@ describe('snapshots have no positions, so their time decides', () => {
   });
 });
 
-test('an unreadable component is inconsistent with anything restored', () => {
+test('a component with an unreadable position counts as inconsistent with anything restored', () => {
   const { states, ...participant } = part('bank/participant', participantSets, { 'sequenced-ts': 1 });
   const [, ...sets] = states;
   const unread: State = { at: NOW, choice: { kind: 'stay' }, reading: { status: 'unknown', reason: 'no such table' } };

@@ -14,7 +14,7 @@ const PAIRS = [
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
 describe('servers restored from their logs', () => {
-  test('each server gets one target time, later for a source than for its reader', () => {
+  test('each server gets one restore time, and a sequencer’s is later than that of the nodes that read from it', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],

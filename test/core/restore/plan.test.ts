@@ -73,7 +73,7 @@ const input: PlanInput = {
 };
 
 describe('a restore plan', () => {
-  test('a plan describes everything that apply does', () => {
+  test('a restore plan lists everything that applying it does', () => {
     const plan = buildRestorePlan(input);
     expect(RestorePlan.parse(JSON.parse(JSON.stringify(plan)))).toEqual(plan);
     expect(plan.components.map(({ component, target }) => [component, target])).toEqual([
@@ -93,7 +93,7 @@ describe('a restore plan', () => {
     expect(plan).toMatchObject({ set: 'validator-1/7', manifest: ZERO, loses: splice.restore.loses });
   });
 
-  test('never rolls back a participant while its app stays ahead of it', () => {
+  test('a restore plan never rolls back a participant while its app stays ahead of it', () => {
     expect(() => buildRestorePlan({ ...input, only: 'participant' })).toThrow(PartialRestore);
     expect(buildRestorePlan({ ...input, only: 'validator-app' }).components).toHaveLength(1);
     const facts = { 'validator-app.volumeSnapshot': 'splice/one', 'participant.volumeSnapshot': 'splice/one' };

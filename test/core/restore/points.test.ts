@@ -98,7 +98,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('a reader is never restored to a later time than its source, whatever is lost', () => {
+  test('a node is never restored to a later time than the one it reads from, whatever is lost', () => {
     const random = createSeededRandom(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];
     let byLog = 0;

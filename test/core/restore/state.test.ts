@@ -98,14 +98,14 @@ describe('restore markers written by an older version, without a plan id', () =>
   });
 });
 
-test('a numbered database name still fits PostgreSQL’s length limit', () => {
+test('a temporary database name with a number suffix still fits PostgreSQL’s length limit', () => {
   const long = { database: 'db', beside: 'é'.repeat(31), keptAs: `${'x'.repeat(61)}_1` };
   const there = [long.beside, long.keptAs].map((name) => ({ name, oid: name, comment: 'taken' }));
   const state = decideNextDatabaseRestoreStep(long, mine, there);
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 
-test('a comment that only resembles a restore marker is ignored', () => {
+test('a database comment that only resembles a restore marker is ignored', () => {
   for (const comment of ['{', '{}', mark('checked', { at: 'yesterday' }), null])
     expect(parseRestoreMark(comment)).toBeUndefined();
 });

@@ -44,7 +44,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
-  test('a position one too high is a violation that names both sides, their values and the difference', () => {
+  test('a node that is one event ahead of its source is a violation that names both, their values and the gap', () => {
     const violations = ['reader (read 9007199254740993) is 1 ahead of source (written 9007199254740992): it forks'];
     const verdict = judged([reader(2n ** 53n + 1n), source(2n ** 53n)]);
     expect(verdict).toMatchObject({ status: 'violated', violations, comparisons: [{ difference: '1' }] });
@@ -96,19 +96,19 @@ describe('comparing the databases’ ledger positions', () => {
       [reader(1n), reader(1n, {}, 'r2')],
       'no consistency rule compares reader with r2',
     ],
-  ])('%s: the result is unknown, with the reason', (_, readings, reason) => {
+  ])('%s: comparing ledger positions gives unknown, with the reason', (_, readings, reason) => {
     expect(judged(readings)).toMatchObject({
       status: 'unknown',
       reasons: expect.arrayContaining([expect.stringContaining(reason)]),
     });
   });
 
-  test('a single component, or one without invariants, needs no comparison', () => {
+  test('a single component, or one without consistency rules, needs no comparison of positions', () => {
     expect(judged([source(1n)]).status).toBe('proven');
     expect(judged([reader(1n), source(1n), { component: 'volume', role: 'volume' }]).status).toBe('proven');
   });
 
-  test('a violation outranks an unknown result', () => {
+  test('a consistency violation takes precedence over an unknown result', () => {
     expect(judged([reader(2n), source(1n), unknown('auditor', 'no table')]).status).toBe('violated');
   });
 });
@@ -163,7 +163,7 @@ describe('properties, for any positions', () => {
     );
   });
 
-  test('making one position unknown never turns a result into verified', () => {
+  test('making one ledger position unknown never turns a result into verified', () => {
     fc.assert(
       fc.property(readings, fc.nat(5), (given, i) => {
         fc.pre(i < given.length);
@@ -175,7 +175,7 @@ describe('properties, for any positions', () => {
     );
   });
 
-  test('a verdict passes its own schema, and is deterministic', () => {
+  test('a consistency verdict matches its schema, and is deterministic', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const verdict = judged(given);
@@ -230,11 +230,11 @@ describe('components that name their source', () => {
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('components that name no source are compared with all', () => {
+  test('a component that names no source is compared with all possible sources', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('the result is unknown if the named source could not be read', () => {
+  test('the consistency result is unknown if a component’s named source could not be read', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

@@ -26,13 +26,13 @@ describe('the scheduled time of a run', () => {
     '2026-13-41T08:00:00Z',
     '2026-11-21',
     '2026-11-21T08:00:00',
-  ])('a schedule’s time of %s is refused', (slot) =>
+  ])('the scheduled time %s is rejected as invalid', (slot) =>
     expect(() => slotOf(slot)).toThrow(
       expect.objectContaining({ name: 'NotASlot', message: expect.stringContaining(slot) }),
     ),
   );
 
-  test('a manual run may have an id, if it is valid in an object key', () => {
+  test('a manual backup may be given a name, if that is valid in an object key', () => {
     expect(slotOf('before-the-upgrade', 'pre-upgrade')).toBe('before-the-upgrade');
     expect(() => slotOf('a/b', 'manual')).toThrow(expect.objectContaining({ name: 'NotASlot' }));
   });

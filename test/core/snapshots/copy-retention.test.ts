@@ -38,7 +38,7 @@ test('snapshot copies stay within the budget, and a replaced database keeps only
   expect(copies.map(({ seq }) => seq)).toEqual(seqs.flatMap((seq) => [seq, seq]));
 });
 
-test('the last complete backup stays while a newer one lacks a copy', () => {
+test('the last fully copied backup is kept while a newer one lacks a snapshot copy', () => {
   const copies = [copy(1, 'a'), copy(1, 'b'), copy(2, 'a'), copy(2, 'b'), copy(3, 'a')];
   expect(listKept(copies, { keepLast: 1 })).toEqual(['a2', 'b2', 'a3']);
 });
@@ -51,7 +51,7 @@ test('the newest backup’s copy is kept even if older backups were copied after
   expect(listKept([aurora(3, 8, 9), aurora(2, 4, 10), aurora(1, 0, 11)], { keepLast: 1 })).toEqual(['a3']);
 });
 
-test('fourteen daily backups of Aurora stay, although all were copied on one day', () => {
+test('retention keeps fourteen daily Aurora backups, although all were copied on one day', () => {
   const copies = Array.from({ length: 14 }, (_, day) => aurora(day, 24 * day, 24 * 14 + 14 - day));
   expect(prune(copies, { keepLast: 6, daily: 14 })).toEqual(copies);
 });
@@ -61,14 +61,14 @@ test('a backup that is copied after midnight counts for its own day, and only on
   expect(listKept(copies, { daily: 2 })).toEqual(['a2', 'a4']);
 });
 
-test('a pinned backup and a copy that is not yet recorded stay', () => {
+test('retention keeps a pinned backup, and a snapshot copy that is not yet recorded', () => {
   const pinned = [copy(1, 'a', 4, { isPinned: true }), copy(1, 'b')];
   const late = copy(3, 'a', 12, { copiedAt: atHour(99) });
   const copies = [...pinned, copy(2, 'a'), late, copy(4, 'a'), copy(4, 'b')];
   expect(listKept(copies, { keepLast: 1 }, 100)).toEqual(['a1', 'b1', 'a3', 'a4', 'b4']);
 });
 
-test('neither changed tags nor a flood of new copies push out earlier days', () => {
+test('neither changed tags nor a flood of new snapshot copies make retention delete earlier days', () => {
   const days = [0, 24].flatMap((hour) => [copy(hour, 'a', hour), copy(hour, 'b', hour)]);
   const retagged = days.map((each, index) => ({ ...each, node: 'other', seq: index, slot: atHour(-99).toISOString() }));
   const flood = Array.from({ length: 50 }, (_, n) => copy(100 + n, 'a', 48));

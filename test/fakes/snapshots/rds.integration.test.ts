@@ -35,7 +35,7 @@ const create = (id: string, source = 'ledger') =>
 const describeSnapshot = async (client: RDSClient, id: string) =>
   (await client.send(new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id }))).DBSnapshots?.[0];
 
-test('a snapshot goes from creating to available and keeps its tags, with and without HTTP', async () => {
+test('in the fake RDS, a snapshot goes from creating to available and keeps its tags, with and without HTTP', async () => {
   const { rds, pass } = state();
   await using server = await rds.serve();
   for (const [client, id] of [
@@ -102,7 +102,7 @@ test('the fake RDS can refuse a call, or apply it and lose the response so that 
   expect(rds.log.map(({ refused }) => refused)).toEqual(['answer lost', 'DBSnapshotAlreadyExists', 'Throttling']);
 });
 
-test('snapshot copies count toward the quota, and deleted ones do not', async () => {
+test('in the fake RDS, snapshot copies count toward the quota, and deleted ones do not', async () => {
   const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   await client.send(create('one'));
@@ -119,7 +119,7 @@ test('snapshot copies count toward the quota, and deleted ones do not', async ()
   await expect(describeSnapshot(client, 'one')).rejects.toThrow('not found');
 });
 
-test('restores create new resources next to their source, and a cluster gets its instances', async () => {
+test('in the fake RDS, restores create new resources next to their source, and a cluster gets its instances', async () => {
   const { rds, pass } = state();
   const client = rds.client({ maxAttempts: 1 });
   rds.addCluster('aurora');
@@ -212,7 +212,7 @@ describe('between two accounts and Regions', () => {
     expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'available' });
   });
 
-  test('the copier needs access to both keys, and the copy’s key must be in its Region', async () => {
+  test('in the fake RDS, the copier needs access to both keys, and the copy’s key must be in its Region', async () => {
     const { first, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();
@@ -224,7 +224,7 @@ describe('between two accounts and Regions', () => {
     await expect(share()).rejects.toThrow('default key');
   });
 
-  test('a source that is deleted meanwhile makes a copy fail', async () => {
+  test('in the fake RDS, a source that is deleted meanwhile makes a copy fail', async () => {
     const { first, second, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();

@@ -85,7 +85,7 @@ test('a server without versioning support is reported as unversioned', async () 
   expect(await listMessages(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
 });
 
-test('missing Object Lock fails only if the deployed steps lock objects', async () => {
+test('doctor fails a bucket without Object Lock only if the deployment locks objects', async () => {
   s3.memory.bucket.locks = false;
   const findings = await found(configOf('', deployed(OURS)));
   expect(findings.filter(({ level }) => level !== 'ok')).toMatchObject([

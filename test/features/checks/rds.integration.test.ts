@@ -42,7 +42,7 @@ async function found(more = '', hasDefaultKey = true) {
   return (await check.run(context)).map(({ level, text: reported }) => `${level} ${reported}`);
 }
 
-test('healthy databases are listed with engine and state', async () => {
+test('doctor lists healthy RDS databases with engine and state', async () => {
   expect(await found()).toEqual([
     'ok participant: instance ledger-1, postgres 15.8, available',
     'ok mediator: cluster mediator-1, aurora-postgresql 15.8, available',
@@ -50,7 +50,7 @@ test('healthy databases are listed with engine and state', async () => {
   ]);
 });
 
-test('a replica, a wrong kind, a bad state and a missing database each fail, and the rest are still checked', async () => {
+test('doctor fails a read replica, a wrong kind, a bad state and a missing database, and still checks the rest', async () => {
   rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
   rds.state.clusters.delete('mediator-1');
   rds.addInstance('sequencer-1', {}, holdStatus('inaccessible-encryption-credentials'));

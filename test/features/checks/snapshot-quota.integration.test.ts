@@ -29,7 +29,7 @@ test('the account’s snapshot quota is enough for the default retention', async
   ]);
 });
 
-test('a retention that exceeds the quota is a warning, with the day and a fix', async () => {
+test('a retention that would exceed the snapshot quota gives a warning, with the day and a fix', async () => {
   const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
   expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
   expect(finding?.remedy).toContain('a quota of 151');

@@ -102,7 +102,7 @@ describe('overdue checks without a config', () => {
     expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('a chain is overdue by its schedule record', async () => {
+  test('a chain’s backup is overdue according to the schedule recorded in the vault', async () => {
     const ctx = await folder.load([CHAIN_NODE_CONFIG], { hours: 0 });
     const vault = folder.openVault();
     const fixture = { vault, keys: folder.keys, network: ctx.config.network, now: () => SEALED_AT };

@@ -137,7 +137,7 @@ describe('verification results', () => {
 });
 
 describe('a vault with problems', () => {
-  test('an empty vault is shown as empty', async () => {
+  test('in the console, an empty vault is shown as empty', async () => {
     const { service } = await openToyConsole({ ...original, vault: new CountingVault() }, NOW);
     expect(await service.readState()).toMatchObject({ fault: { kind: 'empty' }, nodes: [] });
   });
@@ -146,7 +146,7 @@ describe('a vault with problems', () => {
     ['damaged', 'format.json', '{'],
     ['newer', 'format.json', '{"format":"ledgerhold/vault/2"}'],
     ['newer', 'format-2.json', '{}'],
-  ])('the vault is shown as %s if %s contains %s', async (kind, key, text) => {
+  ])('in the console, the vault is shown as %s if %s contains %s', async (kind, key, text) => {
     const { service, vault } = await openCopy();
     vault.overwrite(key, Buffer.from(text));
     expect((await service.readState()).fault?.kind).toBe(kind);
@@ -173,13 +173,13 @@ describe('a vault with problems', () => {
     await expect(read('overview')).rejects.toThrow(VaultUnavailable);
   });
 
-  test('an unreadable restore test is not shown as absent', async () => {
+  test('the console does not show an unreadable restore test record as absent', async () => {
     const { read, vault } = await openCopy();
     vault.overwrite('drills/validator-1/00000001.json', Buffer.from('{'));
     expect((await read('recovery', NODE)).unreadable).toHaveLength(1);
   });
 
-  test('each backup is listed with its real state', async () => {
+  test('the console lists each backup with its real state', async () => {
     const { read, vault } = await openCopy();
     const edit = (seq: number, from: string, to: string) =>
       vault.overwrite(

@@ -91,7 +91,7 @@ test('a snapshot reaches the replica, and is restored on a new machine', async (
   assertMatchesSchema(json.DatabaseRestoreJson, json.toDatabaseRestoreJson(restored));
 });
 
-test('nothing is restored without the replica', async () => {
+test('a Lightning node is not restored without its replica', async () => {
   await stopReplica();
   const unreachable = await restoreDatabase(ctx, NEW);
   expect(unreachable).toMatchObject({ status: 'PLACE_AWAY', places: ['replica'] });

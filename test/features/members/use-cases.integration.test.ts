@@ -77,7 +77,7 @@ test('a delivery brings a member up to date, and leaves receipts', async () => {
   assertMatchesSchema(json.MemberReceiptsJson, json.toMemberReceiptsJson(receipts));
 });
 
-test('a missing folder fails the delivery and the check', async () => {
+test('a member’s missing folder fails both delivery and check', async () => {
   await addMemberWithBacklog();
   await rename(join(cwd, member), join(cwd, 'unmounted'));
   const delivery = await deliverToMembers(ctx, { member });
@@ -101,7 +101,7 @@ test('a member is paused, suspended, resumed and removed', async () => {
   expect((await markMemberAsLeft(ctx, { member })).status).toBe('LEFT');
 });
 
-test('the policy for a bucket with an existing key comes with a statement for that key', async () => {
+test('the bucket policy for a member with its own KMS key comes with a statement for that key', async () => {
   const vault = "{ s3: { bucket: acme-vault, region: eu-central-1, account: '111111111111' } }";
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG.replace('{ folder: ./vault }', vault));
   const events: ProgressEvent[] = [];

@@ -136,7 +136,7 @@ test('a refused restore test ends with the error from AWS, by its name', async (
   });
 });
 
-test('a stopped restore test is not described as a backup', async () => {
+test('a restore test that was stopped on AWS is not reported as a stopped backup', async () => {
   fake.onStart = (execution) => execution.end('ABORTED');
   await expect(drilled()).rejects.toMatchObject({
     name: 'ExecutionAborted',

@@ -70,7 +70,7 @@ test('`restore resume` changes nothing if no restore blocks the backups', async 
   assertMatchesSchema(ResumedBackupsJson, toResumedBackupsJson(result));
 });
 
-test('a missing user is listed by a dry run, and created by a real one', async () => {
+test('restoring users lists a missing user in a dry run, and creates it in a real one', async () => {
   participant.state.users.delete('alice');
   const preview = await restoreUsers(ctx, { dryRun: true });
   expect(preview).toMatchObject({ status: 'PREVIEWED', created: [], missing: { users: [{ user: { id: 'alice' } }] } });

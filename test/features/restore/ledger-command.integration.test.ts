@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('a ledger’s own command runs for the only node of its protocol', async () => {
+test('a ledger-specific command picks the only node of that ledger', async () => {
   const password = 'rpc-password';
   const auth = 'auth: { password: { env: RPC_PASSWORD } }';
   const network = makeNetwork(12);

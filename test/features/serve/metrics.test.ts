@@ -42,7 +42,7 @@ test('no metric reports healthy before the first checks, and a scrape does not r
   expect(assess).not.toHaveBeenCalled();
 });
 
-test('metrics for findings and alarms follow the latest check', async () => {
+test('Prometheus metrics for findings and alarms follow the latest check', async () => {
   const { scrape, assess, monitor } = createService();
   const problem = { id: 'restorable', subject: 'a', alarm: 'RPO_EXCEEDED' };
   const notChecked = [{ id: 'positions', title: '', subject: 'a', reason: '' }];
@@ -87,7 +87,7 @@ test.each([
   expect(await scrape()).toContain('assessment_stale 0');
 });
 
-test('backups are counted and timed, except those stopped by a signal', async () => {
+test('in the metrics, backups are counted and timed, except those stopped by a signal', async () => {
   const { scrape, backup, ports, time } = createService();
   backup.mockImplementationOnce(async () => {
     time.seconds += 7;

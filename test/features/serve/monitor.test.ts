@@ -9,18 +9,21 @@ test.each([
   ['positions', 'acme', 'CHECK_FAILED', 'positions', true],
   ['positions', undefined, 'CHECK_FAILED', 'positions', false],
   ['replication', 'bank', 'REPLICATION_UNSAFE', '', true],
-])('if %s cannot run for %s, %s (%s) of bank stays raised: %s', async (id, subject, alarm, reason, stays) => {
-  const answers: boolean[] = [];
-  const sync: AlarmBoard['sync'] = async (_, couldNotCheck) =>
-    void answers.push(couldNotCheck({ alarm, node: 'bank', reason } as RaisedAlarm));
-  const notChecked = [{ id, title: id, ...(subject && { subject }), reason: 'no answer' }];
-  const ports = {
-    alarms: { sync, flush: async () => {} } as unknown as AlarmBoard,
-    assess: async () => ({ checkedAt: '', needsAttention: false, recovery: [], findings: [], notChecked }),
-    pause: async () => {},
-    log: () => {},
-    ping: async () => {},
-  };
-  await assessAndUpdateAlarms(ports, AbortSignal.any([]));
-  expect(answers).toEqual([stays]);
-});
+])(
+  'if the check %s cannot run for %s, the alarm %s (%s) stays raised: %s',
+  async (id, subject, alarm, reason, stays) => {
+    const answers: boolean[] = [];
+    const sync: AlarmBoard['sync'] = async (_, couldNotCheck) =>
+      void answers.push(couldNotCheck({ alarm, node: 'bank', reason } as RaisedAlarm));
+    const notChecked = [{ id, title: id, ...(subject && { subject }), reason: 'no answer' }];
+    const ports = {
+      alarms: { sync, flush: async () => {} } as unknown as AlarmBoard,
+      assess: async () => ({ checkedAt: '', needsAttention: false, recovery: [], findings: [], notChecked }),
+      pause: async () => {},
+      log: () => {},
+      ping: async () => {},
+    };
+    await assessAndUpdateAlarms(ports, AbortSignal.any([]));
+    expect(answers).toEqual([stays]);
+  },
+);

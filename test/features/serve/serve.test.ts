@@ -222,7 +222,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test('two servers on one vault make one backup per scheduled time', async () => {
+  test('two serve processes on one vault make one backup per scheduled time', async () => {
     const vault = new MemoryVault();
     const keys = generateKeys();
     const time = new FakeTime('2026-11-21T06:30Z');

@@ -27,7 +27,7 @@ test('serve returns a failed run as a result, and raises an alarm', async () => 
   assertMatchesSchema(ServeJson, toServeJson(result, result.errors[0]));
 });
 
-test('the service reports its schedule, and rejects with the reason of the abort', async () => {
+test('serve reports its schedule, and rejects with the abort reason when it is stopped', async () => {
   const events: ProgressEvent[] = [];
   const reason = new Error('stop');
   const ctx = await folder.load([SET_NODE], { events, signal: AbortSignal.abort(reason) });

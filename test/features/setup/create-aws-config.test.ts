@@ -35,18 +35,18 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
   },
 );
 
-test('an Ethereum client’s name selects its ledger', async () => {
+test('init accepts an Ethereum client’s name in place of the ledger’s', async () => {
   expect(await init('geth')).toMatchObject({ protocol: 'ethereum' });
   expect(read('c.yaml')).toContain('client: geth');
 });
 
-test('an existing CDK app and an existing config stay as they are', async () => {
+test('`init --aws` leaves an existing CDK app and an existing config unchanged', async () => {
   writeFileSync(join(folder, 'cdk.json'), '{}');
   expect(await init('canton')).toMatchObject({ cdkFiles: [] });
   await expect(init('splice')).rejects.toMatchObject({ name: 'FileExists' });
   expect([read('cdk.json'), read('c.yaml')]).toEqual(['{}', expect.stringContaining('protocol: canton')]);
 });
 
-test('a ledger that AWS cannot back up is refused', async () => {
+test('`init --aws` refuses a ledger that AWS cannot back up', async () => {
   await expect(init('lightning')).rejects.toMatchObject({ name: 'UsageError' });
 });

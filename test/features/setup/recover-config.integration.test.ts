@@ -126,7 +126,7 @@ test('a recovery page that names another vault is reported once', async () => {
   expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);
 });
 
-test('the address of a bucket keeps its server and Region', () => {
+test('a recovered config keeps the server and Region of its bucket', () => {
   const s3 = { bucket: 'b', prefix: 'a b/c', region: 'r', endpoint: 'http://127.0.0.1:9000', pathStyle: false };
   expect(parseVaultLocation(formatVaultLocation({ s3 }, String), '/')).toEqual({ s3 });
 });

@@ -5,7 +5,7 @@ import { loadFirstNode } from '../../support/sets/splice-backups.ts';
 const { env } = process;
 
 describe('the database that a deployment really uses', () => {
-  test('the database name is taken from the command’s output', async () => {
+  test('the database name is taken from the output of the configured command', async () => {
     expect(await queryDatabaseName('sh -c "echo $NAME"', { ...env, NAME: 'participant-4' })).toBe('participant-4');
   });
 

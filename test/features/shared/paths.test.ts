@@ -13,6 +13,6 @@ test.each([
   expect(resolveUserPath('/etc/ledgerhold', written)).toBe(meant);
 });
 
-test('another user’s home folder is not guessed', () => {
+test('a path in another user’s home folder is not guessed', () => {
   expect(() => resolveUserPath('/etc', '~anna/vault')).toThrow('another user');
 });

@@ -40,14 +40,14 @@ test.each([
   expect(findStateFolders(at('etc'), 'lab', env).current).toMatch(expected);
 });
 
-test('an operator uses the folder that the service has for this config', async () => {
+test('an operator’s command uses the same state folder as the service for this config', async () => {
   const { current } = findStateFolders(at('etc'), 'lab', { STATE_DIRECTORY: at('service') });
   await mkdir(current, { recursive: true });
   expect(findStateFolders(at('etc'), 'lab', { HOME: at('home') }, at('service')).current).toBe(current);
   expect(findStateFolders(root, 'lab', { HOME: at('home') }, at('service')).current).toContain(at('home'));
 });
 
-test('configs do not share state, and nothing is written next to them', async () => {
+test('two configs do not share a state folder, and nothing is written next to them', async () => {
   await createStateStore(await load(), 'x.json').write(1);
   const read = async (file: string) => createStateStore(await load(file), 'x.json').read();
   expect(await Promise.all(['etc/one.yaml', 'etc/two.yaml', 'one.yaml'].map(read))).toEqual([1, undefined, undefined]);

@@ -6,7 +6,7 @@ import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/stat
 
 const folder = useStatusFolder();
 
-test('the plan has the next block of a chain, and what retention would do with each backup', async () => {
+test('`plan` shows a chain’s next block, and what retention would do with each backup', async () => {
   await folder.sealSet('one');
   const plan = await planBackups(
     await folder.load([SET_NODE, CHAIN_NODE_CONFIG], { more: 'retention: { keepLast: 1 }' }),

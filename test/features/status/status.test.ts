@@ -13,7 +13,7 @@ import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../s
 
 const folder = useStatusFolder();
 
-test('a node is on time for one and a half periods after its last backup, and then overdue', async () => {
+test('a node counts as on time for one and a half intervals after its last backup, and then as overdue', async () => {
   expect((await readNetworkStatus(await folder.load([SET_NODE]))).status).toBe('NO_SETS');
   await folder.sealSet('one');
   const result = await readNetworkStatus(await folder.load([SET_NODE], { hours: 6 }));
@@ -38,7 +38,7 @@ test('a damaged manifest is reported, with the backup before it as the last one'
 test.each([
   ['cut off', () => '{'],
   ['changed to say that it passed', (text: string) => text.replace('"failed"', '"passed"')],
-])('a record of a restore test that is %s gives a finding', async (_, change) => {
+])('status reports a restore test record that is %s', async (_, change) => {
   await folder.sealSet('one');
   const at = SEALED_AT.toISOString();
   const about = {

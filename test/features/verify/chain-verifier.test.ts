@@ -20,7 +20,7 @@ import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-histor
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { parseStoredJson } from '../../support/forge.ts';
 
-test('a record whose compression differs from its file in a folder fails verification', async () => {
+test('a chain file whose compression differs from its record fails verification', async () => {
   const { vault, run } = await createHistoryFixture(4);
   await run('one');
   const record = parseStoredJson<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));

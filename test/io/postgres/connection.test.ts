@@ -44,14 +44,14 @@ describe('a database’s address', () => {
   });
 
   test.each(['password=hunter2', 'sslcert=/x', 'options=-csearch_path'])(
-    'an address with ?%s is refused, not partly applied',
+    'a database address with ?%s is refused, not partly applied',
     (query) => {
       expect(() => parseConnection({ url: `postgres://me@db/shop?${query}` })).toThrow(BadPostgresSource);
       expect(PostgresUrl.safeParse(`postgres://me@db/shop?${query}`).success).toBe(false);
     },
   );
 
-  test('all parsers accept the same list of parameters', () => {
+  test('the config and the connection code accept the same database URL parameters', () => {
     expect([...CONFIG_PARAMETERS]).toEqual(URL_PARAMETERS);
   });
 
@@ -118,7 +118,7 @@ describe('a database’s address', () => {
     );
   });
 
-  test('the password is removed from other programs’ messages', () => {
+  test('the database password is removed from other programs’ messages', () => {
     const serverMessage = `FATAL: p@ss:word is wrong for ${url} and postgres://other:pw@host`;
     expect(redactPassword(serverMessage, parseConnection({ url }))).toBe(
       'FATAL: … is wrong for postgres://db.internal:6543/my%20shop and postgres://host',

@@ -194,7 +194,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await admin.end();
   });
 
-  test('free space is reported to an ordinary user too', async () => {
+  test('a server’s free space is reported to an ordinary user too', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE lodger LOGIN PASSWORD '${server.password}'`);
     const lodger = await openDatabaseServer({ url: server.url('gone', 'lodger') }, options);

@@ -139,7 +139,7 @@ describeWithPostgres('a database with every kind of object', () => {
     expect(await readAllRows(there, 'from_sql')).toEqual(await readAllRows(there, 'origin'));
   });
 
-  test('the listed SQL completes the restore, with missing roles, row policies and grants', async () => {
+  test('running the SQL that a restore lists adds the missing roles, row policies and grants', async () => {
     await admin.query('CREATE ROLE report');
     await admin.query('CREATE ROLE "the owner"');
     await admin.query('CREATE DATABASE guarded OWNER node');

@@ -25,7 +25,7 @@ describe('the tools for a dump', () => {
     expect(selectOldestCompatibleToolFolder(found, undefined, server)).toEqual(named(major));
   });
 
-  test('the configured tools are used if their version fits', () => {
+  test('the configured PostgreSQL tools are used if their version fits', () => {
     expect(selectOldestCompatibleToolFolder([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
     expect(() => selectOldestCompatibleToolFolder([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
       expect.objectContaining({ name: 'ToolOlderThanServer', message: expect.stringContaining('/tools/14') }),

@@ -15,7 +15,7 @@ const ports = (vault: MemoryVault) => ({
 const asked = (slot: string): RunRequest => ({ ...buildToyRun(SLOT), slot });
 
 describe('a scheduled run', () => {
-  test('five simultaneous starts make one run in any time format; the others report it as running', async () => {
+  test('five simultaneous starts of one scheduled backup make one run; the others report it as running', async () => {
     const vault = new MemoryVault();
     const forms = [SLOT, '2026-11-01T04:00:00.000Z', '2026-11-01T05:00:00+01:00', '2026-11-01T04:00Z', SLOT];
     const claims = await Promise.all(
@@ -27,7 +27,7 @@ describe('a scheduled run', () => {
     expect((await readLatestLease(vault, 'toy-1', SLOT))?.value.holder).toBe(`${machine}:${winner}`);
   });
 
-  test('a time that EventBridge did not fill in fails with a named error, and writes nothing', async () => {
+  test('a scheduled time that EventBridge left as a placeholder fails with a named error, and writes nothing', async () => {
     const vault = new MemoryVault();
     const claim = claimSlot({ run: asked('<aws.scheduler.scheduled-time>'), holder: `${machine}:1` }, ports(vault));
     await expect(claim).rejects.toMatchObject({ name: 'NotASlot' });

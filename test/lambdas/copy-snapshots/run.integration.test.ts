@@ -214,7 +214,7 @@ describe('waiting for snapshot copies', () => {
   });
 });
 
-test('a copy that RDS has not begun yet is waited for, and stays shared', async () => {
+test('a snapshot copy that RDS has not begun yet is waited for, and its source stays shared', async () => {
   fixture.there.state.course = () =>
     holdStatusThen(60, 'pending', holdStatusThen(120, 'copying', holdStatus('available')));
   await untilDone();
@@ -327,7 +327,7 @@ describe('permanent faults of a snapshot copy', () => {
     expect(called(fixture.there, /^Copy/)).toEqual([]);
   });
 
-  test('the second account’s quota is checked before anything is shared', async () => {
+  test('the second account’s snapshot quota is checked before any snapshot is shared', async () => {
     fixture.there.state.quota = 0;
     await expect(fixture.look()).rejects.toMatchObject({
       message: expect.stringContaining('may have 0 manual snapshots'),

@@ -89,7 +89,7 @@ describe('listing the members of a deployed network', () => {
     expect((gauges['MembersLagging'] ?? 0) + (gauges['BackfillsStalled'] ?? 0)).toBe(1);
   });
 
-  test('only late members get their own metrics', async () => {
+  test('only members whose deliveries are late get their own metrics', async () => {
     const { history, join, act, look, turn, gauges, later } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('bcd'));
     await join('whole', 'part', 'off', 'new');
@@ -234,7 +234,7 @@ describe('reading back on AWS', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
-  test('the destination check detects that reads are allowed', async () => {
+  test('the destination check detects whether we may read the member’s files', async () => {
     const { act, turn, vault, storeOf } = createDeployedDelivery();
     for (const [member, grantsReads] of [
       ['open', true],

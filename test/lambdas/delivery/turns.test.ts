@@ -97,7 +97,7 @@ describe('a delivery to an unresponsive member', () => {
 });
 
 describe('a delivery picks up changes made while it runs', () => {
-  test('a backup that finished during the read-back is delivered once', async () => {
+  test('a backup that finishes while a member’s files are re-read is delivered once', async () => {
     const { history, joinReadable, turn, storeOf, held, shared } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await joinReadable('bank-a');

@@ -197,7 +197,7 @@ test('a second restore test of the node is refused, and the first one keeps its 
   expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
 });
 
-test('a restore test that started before an upgrade added decryption continues', async () => {
+test('a restore test that is in flight during an upgrade continues without the new decryption step', async () => {
   const definition = loadBuiltWorkflow('drill');
   const { States } = definition;
   const opening = 'ForEachComponent';

@@ -180,7 +180,7 @@ describe('a member that changes its entry', () => {
     expect((await fixture.call(BANK_A, 'GET', one)).json.checkWanted).toBe(false);
   });
 
-  test('an unregistered member gets an error that says so', async () => {
+  test('an unregistered member’s request gets an error that says to register first', async () => {
     const fixture = createApiFixture();
     for (const [method, url] of [
       ['GET', one],
@@ -302,14 +302,14 @@ describe('a request to the members’ API', () => {
     }
   });
 
-  test('a principal’s name is truncated to fit the registry', async () => {
+  test('an IAM principal’s name is truncated to fit the member registry', async () => {
     const fixture = createApiFixture();
     const arn = `arn:aws:iam::222222222222:user/${'p'.repeat(500)}/ann`;
     expect((await fixture.call({ ...BANK_A, arn }, 'PUT', put, BUCKET)).status).toBe(200);
     expect((await fixture.call(BANK_A, 'GET', one)).json.by).toBe(arn.slice(0, 300));
   });
 
-  test('a tampered registry is logged, and the response does not reveal it', async () => {
+  test('a tampered member registry is logged, and the API’s response does not reveal it', async () => {
     const fixture = createApiFixture();
     fixture.vault.objects.set('members/bank-a/00000001.json', Buffer.from('{"secret":1}'));
     const { status, json } = await fixture.call(BANK_A, 'GET', one);

@@ -69,7 +69,7 @@ describe('the backup of a chain', () => {
   });
 
   test.each(['another', '__proto__', '..%2fmembers', 'CONSORTIUM'])(
-    'there are no backup settings for %s',
+    'the API has no backup settings for %s',
     async (node) => {
       const fixture = createApiFixture();
       const { status, json } = await fixture.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {
@@ -81,7 +81,7 @@ describe('the backup of a chain', () => {
     },
   );
 
-  test('settings that do not follow the previous version are an error', async () => {
+  test('a chain’s settings that do not follow their previous version are reported as an error', async () => {
     const fixture = createApiFixture();
     await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await fixture.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });

@@ -106,7 +106,7 @@ describe('a database that cannot be snapshotted', () => {
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'UnknownStatus' });
   });
 
-  test('the default key is accepted if nothing is copied elsewhere', async () => {
+  test('the default RDS key is accepted if no snapshot is copied to another account', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', { KmsKeyId: DEFAULT_KEY });
     expect(await ask(THREE)).toEqual({ snapshots: 3 });

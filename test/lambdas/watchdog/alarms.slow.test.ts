@@ -317,7 +317,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(new Set(raised.map(parseAlarmKind))).toEqual(new Set(absent));
   });
 
-  test('a disabled chain pages nobody', async () => {
+  test('a disabled chain raises no alarm', async () => {
     const idle = await startWatchdogFixture([]);
     try {
       const { metrics } = await idle.turn();
@@ -328,7 +328,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     }
   });
 
-  test('one late watchdog run pages nobody', async () => {
+  test('a single late watchdog run raises no alarm', async () => {
     await sealAt(8);
     const { metrics } = await fixture.turn();
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');

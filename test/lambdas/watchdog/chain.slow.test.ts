@@ -196,7 +196,7 @@ describe('the watchdog over a chain', () => {
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
-  test('a stall alarm clears with the next finished backup', async () => {
+  test('the alarm about a stalled chain clears with the next finished backup', async () => {
     history.stall();
     await history.run('2026-11-01T08:02:00Z').catch(() => {});
     history = await createHistoryRunner({ ...history, network: 'toy-net', now: () => fixture.now }, 10);

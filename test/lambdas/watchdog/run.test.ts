@@ -147,7 +147,7 @@ describe('one watchdog run', () => {
     );
   });
 
-  test('an unexpected error fails the run after everything else was measured', async () => {
+  test('an unexpected error fails the watchdog’s run only after everything else was measured', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);

@@ -31,7 +31,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-test('a newly listed ledger can be configured and planned', async () => {
+test('a ledger that is added to the list of ledgers can be configured and planned', async () => {
   const result = (await run(['plan', '--json'], { cwd })).json();
   expect(result).toMatchObject({ ok: true, code: 'PLANNED', nodes: [{ node: 'node-1', protocol: 'template' }] });
   const { stdout } = await run(['plan'], { cwd });

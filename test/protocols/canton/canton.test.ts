@@ -46,7 +46,7 @@ describe('a recorded Canton network', () => {
     });
   });
 
-  test('dumping the sequencer first is a violation, and both times are reported', () => {
+  test('dumping the sequencer before its participant is a violation, and both times are reported', () => {
     const verdict = verdictOf('b');
     expect(verdict).toMatchObject({
       status: 'violated',
@@ -72,7 +72,7 @@ describe('a recorded Canton network', () => {
 });
 
 describe('detecting a database’s role', () => {
-  test('a node’s role is detected from rows, since every node has all tables', () => {
+  test('a Canton node’s role is detected from its rows, since every node has all tables', () => {
     expect(read('participant', mediator)).toEqual({
       status: 'refused',
       reason: 'the database belongs to a mediator, not to a participant',
@@ -138,13 +138,13 @@ describe('a Canton node’s ledger position', () => {
     ],
     ['the largest one after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
-  ])('a sequencer’s position is %s', (_, facts, value) => {
+  ])('a sequencer’s ledger position is %s', (_, facts, value) => {
     const blocks = value === '190' ? { seq_block_height: buildRows() } : {};
     const counters = expect.arrayContaining([expect.objectContaining({ name: 'position', value })]);
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
-  test('the order is unknown if a synchronizer is unnamed or ambiguous', () => {
+  test('the backup order cannot be verified if a synchronizer is unnamed or ambiguous', () => {
     const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
     const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
     const unclear = (facts: Facts, reason: string) =>

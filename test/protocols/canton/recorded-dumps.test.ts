@@ -31,7 +31,7 @@ interface Recorded {
 whenRecorded(
   `recorded dumps of a Canton network${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`,
   () => {
-    test.each(['a', 'b'])('backup %s has the positions that were recorded with it, and their verdict', async (set) => {
+    test.each(['a', 'b'])('the recorded backup %s has the expected ledger positions and verdict', async (set) => {
       const recorded: Recorded = JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'))[set];
       const readings = await Promise.all(CANTON_ROLES.map((role) => readingOf(set, role)));
       const values = readings.map(({ reading }) => reading.counters.map(({ name, value }) => [name, value]));
@@ -54,7 +54,7 @@ whenRecorded(
       );
     });
 
-    test.each(['a', 'b'] as const)('the fixture’s facts match backup %s', async (set) => {
+    test.each(['a', 'b'] as const)('the test fixture matches the recorded backup %s', async (set) => {
       const facts = await Promise.all(CANTON_ROLES.map(async (role) => [role, await factsOf(`${set}-${role}.dump`)]));
       expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });

@@ -7,7 +7,7 @@ const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
   (await buildStopAndStartSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
 
 test.each(['canton', 'splice', 'splice-sv'])(
-  'a participant of %s gets its changes before it connects',
+  'the restore steps add a %s participant’s newer keys and packages before it connects',
   async (name) => {
     const changes = { keys: ['1220ab'], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
     expect(await listSteps(name, { component: 'bank', role: 'participant', changes })).toEqual(

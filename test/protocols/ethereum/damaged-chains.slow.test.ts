@@ -69,7 +69,7 @@ describe('a file of blocks', () => {
     }
   });
 
-  test('a missing block is reported at the next one', () => {
+  test('a missing block is reported at the block after it', () => {
     expect(verify(...without(3)).problems).toEqual([
       { error: 'ChainBroken', text: 'block 4 follows block 2', block: 4, offset: startOf(3) },
     ]);
@@ -138,7 +138,7 @@ describe('a file of blocks', () => {
     expect(verify(...blocks)).toMatchObject({ blocks: 2, unchecked: 2, problems: [] });
   });
 
-  test('a file of another chain lists its first problems, and counts the rest', () => {
+  test('verifying a file of another chain lists its first problems, and counts the rest', () => {
     const { problems, moreProblems } = verify(...Array.from({ length: 30 }, () => chain.blocks[1] ?? file));
     expect([problems.length, moreProblems]).toEqual([16, 13]);
   });
@@ -187,7 +187,7 @@ describe('a chain of the Istanbul family', () => {
     expect(verify(...blocks)).toMatchObject({ problems: [], rules: { keccak: 1, qbft: 2 } });
   });
 
-  test('the result is unknown if the extra data has an unknown format', async () => {
+  test('a block’s verification is unknown if its header’s extra data has an unknown format', async () => {
     const strange = { ...buildQbftSeal(), extra: RLP.encode([new Uint8Array(32), [], [], 1, [], 6]) };
     const { blocks } = await buildToyChain([{}, { seal: strange }, {}]);
     expect(verify(...blocks).problems).toMatchObject([{ error: 'HashRuleUnclear', block: 2 }]);
@@ -240,7 +240,7 @@ describe('one flipped bit in a chain file', () => {
     expect(problems).toMatchObject([{ error: 'BlockDamaged', text: 'field 13 of its header is a list', block: 1 }]);
   });
 
-  test('a changed byte in a committed seal is not found, since seals differ between validators', async () => {
+  test('a changed byte in a commit signature does not break the hash chain, since validators store different ones', async () => {
     const seal = buildQbftSeal();
     const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) + seal.extra.length - 10;

@@ -46,7 +46,7 @@ describe('a range of blocks', () => {
     expect(Buffer.concat(copies)).toEqual(Buffer.concat(blocks));
   });
 
-  test('a range is written unchanged, and its first and last block are reported', async () => {
+  test('an exported block range is written unchanged, and its first and last block are reported', async () => {
     const { bytes, proven } = await through();
     expect(bytes).toEqual(Buffer.concat(chain.blocks.slice(2, 6)));
     const { hashes } = chain;
@@ -66,7 +66,7 @@ describe('a range of blocks', () => {
     });
   });
 
-  test('a missing or repeated block fails with its number', async () => {
+  test('a missing or repeated block fails the export, and is named', async () => {
     const [two, three, four, five] = chain.blocks.slice(2, 6) as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
     for (const blocks of [[two, four, five], [two, three, three, four, five], [two, four, three, five], []]) {
       await expect(through({}, blocks)).rejects.toMatchObject({ name: 'ChainBroken' });

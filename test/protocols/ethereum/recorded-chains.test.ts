@@ -31,11 +31,14 @@ function blocksOf(file: string): { number: number; header: Uint8Array; hash: str
 }
 
 describeWithRecordings('recorded chains', () => {
-  test.each(RECORDED_CHAINS)('$file verifies completely', async ({ file, first, last, head, rules }) => {
-    const report = await verifyChainFile(getRecordingPath(file), { rule: 'auto', keccak });
-    expect(report).toMatchObject({ blocks: last - first + 1, unchecked: 0, problems: [], moreProblems: 0 });
-    expect(report).toMatchObject({ first: { number: first }, last: { number: last, hash: head }, rules });
-  });
+  test.each(RECORDED_CHAINS)(
+    'the recorded chain $file verifies completely',
+    async ({ file, first, last, head, rules }) => {
+      const report = await verifyChainFile(getRecordingPath(file), { rule: 'auto', keccak });
+      expect(report).toMatchObject({ blocks: last - first + 1, unchecked: 0, problems: [], moreProblems: 0 });
+      expect(report).toMatchObject({ first: { number: first }, last: { number: last, hash: head }, rules });
+    },
+  );
 
   test.each([
     ['qbft', 'private-chains/qbft'],

@@ -145,7 +145,7 @@ describe('a Core Lightning node', () => {
     await rm(spool, { recursive: true });
   });
 
-  test('a node that is down fails, and the error names its socket', async () => {
+  test('backing up a Lightning node that is down fails, and the error names its socket', async () => {
     await using gone = await startLightningRpc({});
     await rm(join(gone.folder, 'lightning-rpc'));
     const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replaceAll(node.folder, gone.folder);

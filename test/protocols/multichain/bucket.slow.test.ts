@@ -58,7 +58,7 @@ nodes:
     );
   const json = async (...args: string[]) => (await runCli([...args, '--json'], { cwd })).json();
 
-  test('a node is backed up, verified, and restored after it is lost', async () => {
+  test('a MultiChain node is backed up to a bucket, verified, and restored after it is lost', async () => {
     await using master = await startOwner(network);
     await configure(master.origin);
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });

@@ -120,7 +120,7 @@ describe('a stored data folder', () => {
     expect(reader?.(archive)).toMatchObject({ status: 'known' });
   });
 
-  test('a truncated archive is reported as unknown', async () => {
+  test('a truncated data folder archive is reported as unknown', async () => {
     const archive = (await archiveOf(await makeData())).subarray(0, -1000);
     expect(reader?.(archive)).toMatchObject({ status: 'unknown' });
     expect(await reader?.stream?.(inHalves(archive))).toMatchObject({ status: 'unknown' });

@@ -62,7 +62,7 @@ nodes:
     await rm(folder, { recursive: true });
   });
 
-  test('the backup records the volume claim that restores it', async () => {
+  test('a CometBFT backup records the volume claim that restores it', async () => {
     await config('cometbft-data');
     const before = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
@@ -101,7 +101,7 @@ nodes:
     expect(await snapshots()).toEqual(before);
   });
 
-  test('a missing volume is reported', async () => {
+  test('a missing CometBFT volume is reported', async () => {
     await config('other-data');
     expect(await cli('backup')).toMatchObject({
       json: { code: 'KUBECTL_FAILED', error: { message: expect.stringContaining('"other-data" not found') } },

@@ -158,7 +158,7 @@ describe('fetchIdentities', () => {
     ],
     ['40 MB', (_, response) => void response.end(Buffer.alloc(40_000_000)), 'BodyTooLarge', 'violation'],
   ] satisfies [string, RequestListener, string, string][])(
-    '%s is a named error that does not print the response',
+    '%s from the identities endpoint is a named error that does not print the response',
     async (_, handler, name, kind) => {
       expect(await outcomeOf(handler)).toMatchObject({ name, kind });
     },
@@ -178,7 +178,7 @@ describe('fetchIdentities', () => {
     expect(error).toMatchObject({ name: 'RequestTimedOut', kind: 'external' });
   });
 
-  test('a participant other than the registered one is refused, with both ids', async () => {
+  test('identities of another participant than the configured one are refused, with both ids', async () => {
     const error = await outcomeOf(answering(buildIdentitiesDump('mallory')), {}, buildParticipantId('alice'));
     expect(error).toMatchObject({ name: 'ForeignParticipant', kind: 'violation' });
     expect(error.message).toContain(buildParticipantId('mallory'));

@@ -52,7 +52,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('for an older Scan without serials, a single synchronizer is reported and several are not guessed from', async () => {
+  test('with an older Scan without serials, a single synchronizer is reported, and none is guessed among several', async () => {
     const one = await factsFrom(undefined, { domainSequencers: [domain(global, [4], [4])] });
     expect(one).toEqual({ serial: 'unavailable: Scan answered 404', logicalSynchronizer: global, migrationId: '4' });
     const two = await factsFrom(undefined, { domainSequencers: [domain(global, [4]), domain('b::1', [5])] });
@@ -66,7 +66,7 @@ describe('fetchScanFacts', () => {
     ['a page', '<html>'],
     ['another form', { domains: [] }],
     ['null', 'null'],
-  ])('%s instead of an answer is reported as unavailable', async (_, answer) => {
+  ])('%s from Scan is reported as unavailable', async (_, answer) => {
     const form = 'unavailable: the answer of Scan has an unknown form';
     expect(await factsFrom(answer, answer)).toEqual({ serial: form, logicalSynchronizer: form, migrationId: form });
   });
@@ -77,7 +77,7 @@ describe('fetchScanFacts', () => {
     expect(facts).toEqual({ serial: away, logicalSynchronizer: away, migrationId: away });
   });
 
-  test('an aborted request rejects with the abort reason', async () => {
+  test('an aborted Scan request rejects with the abort reason', async () => {
     const reason = new Error('stopped');
     const http = createGuardedHttp(createOriginAllowlist(['https://scan.example']));
     await expect(fetchScanFacts('https://scan.example', http, AbortSignal.abort(reason))).rejects.toBe(reason);

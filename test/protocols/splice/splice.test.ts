@@ -105,7 +105,7 @@ describe('a validator’s app', () => {
 });
 
 describe('a validator’s participant', () => {
-  test('an empty participant is refused, since it would start and look healthy', () => {
+  test('an empty participant database is refused, since the node would start on it and look healthy', () => {
     const reasons = [buildLedgerFacts(null), buildLedgerFacts('7', { lapi_parameters: buildRows() }), {}].map((facts) =>
       splice.positions.read('participant', facts),
     );

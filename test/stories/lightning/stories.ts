@@ -250,7 +250,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(restored.stdout).not.toContain('cannot know');
     });
 
-    test('after a killed plugin the restore cannot be sure, and following its steps loses no channel', async () => {
+    test('after the plugin was killed, the restore warns that it cannot be sure, and its steps lose no channel', async () => {
       await payWhileStopping('killed plugin');
       const restored = await restoreOnNewMachine();
       await network.peer.stop();

@@ -73,7 +73,7 @@ test.each([
   ['a new block', 40, 1, { files: 41, orphaned: 0 }],
   ['no new block', 40, 0, { files: 40, orphaned: 0 }],
   ['a reorganisation', 38, 3, { files: 39, orphaned: 2 }],
-])('after %s, the summary matches the full history, and the vault verifies', async (_, kept, blocks, totals) => {
+])('after %s, a chain’s summary matches its full history, and the vault verifies', async (_, kept, blocks, totals) => {
   const vault = small.copy();
   await backUp(vault, kept, blocks);
   const whole = await readWithoutSummaries(vault);

@@ -48,7 +48,7 @@ async function answer(vault: Vault, now: Date, changes: Partial<CheckedNode> = {
 }
 
 describe('whether a node can be restored', () => {
-  test('data loss counts from a backup’s oldest dump', async () => {
+  test('possible data loss counts from a backup’s oldest dump', async () => {
     const vault = new MemoryVault();
     const hasDump = () => [...vault.objects.keys()].some((key) => key.endsWith('.end.json'));
     const now = () => new Date(hour(0).getTime() + (hasDump() ? 60_000 : 0));
@@ -83,7 +83,7 @@ describe('whether a node can be restored', () => {
     expect(await answer(await createVault(0), hour(1), { databases: ['app', 'added'] })).toMatchObject(lacking);
   });
 
-  test('after a failed restore test, only a backup that has passed one counts', async () => {
+  test('after a failed restore test, only a backup that has passed one counts as restorable', async () => {
     const vault = await createVault(0, 1);
     await record(vault, 1, { kind: 'restore', seq: 2, failure: 'restore app: no such type' });
     const older = { backup: `${name}/1`, alarms: ['DRILL_FAILED'] };

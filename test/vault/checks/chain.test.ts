@@ -30,7 +30,7 @@ async function buildPorts() {
   };
 }
 
-test('a run that finished after the shared state was read is not reported as damage', async () => {
+test('a chain backup that finishes during a check is not reported as damage', async () => {
   const ports = await buildPorts();
   const earlier = await readChainState(new MemoryVault(), 'one');
   const backups = await readChainBackups('one', { ...ports, readChainState: async () => earlier });

@@ -37,7 +37,7 @@ test('the copy of a chain verifies at every moment while it is being made', asyn
   }
 });
 
-test('a manifest written during the listing is left to the next copy', async () => {
+test('a manifest written while the vault is being listed is left to the next copy', async () => {
   const fixture = await createHistoryFixture(10);
   await fixture.run('one');
   const second = new MemoryVault();

@@ -87,7 +87,7 @@ describe('a copy of a vault', () => {
     expect((await proof(to)).status).toBe('proven');
   });
 
-  test('a copy also records which backups have expired', async () => {
+  test('the second vault also records which backups have expired', async () => {
     const from = await vaultOf(3);
     const early = new MemoryVault();
     const late = new MemoryVault();
@@ -124,7 +124,7 @@ describe('a copy of a vault', () => {
     expect((await proof(to)).sets.map(({ expired }) => expired)).toEqual([true, true, false]);
   });
 
-  test('a copy interrupted anywhere has only complete backups, and resumes from there', async () => {
+  test('an interrupted vault copy has only complete backups, and resumes from there', async () => {
     const from = await vaultOf(3);
     await keepLast(from, { keepLast: 2 });
     class Mortal extends MemoryVault {
@@ -180,7 +180,7 @@ describe('a copy of a vault', () => {
     expect(ofThese.filter((key) => size(key) < atLeast)).toEqual([]);
   });
 
-  test('an abort ends the copy with its reason', async () => {
+  test('aborting a vault copy rejects with the abort reason', async () => {
     const controller = new AbortController();
     const to = new MemoryVault();
     const copying = copyMissingVaultObjects(await vaultOf(2), to, {
@@ -206,7 +206,7 @@ describe('damage in the first vault', () => {
     expect((await proof(to)).heads).toMatchObject([{ seq: 2 }]);
   });
 
-  test('a damaged manifest or signature is not copied until it is repaired', async () => {
+  test('a damaged manifest or signature is not copied to the second vault until it is repaired', async () => {
     const whole = await vaultOf(2);
     for (const what of [/manifests\/0+1\.json$/, /manifests\/0+2-.*\.sig$/]) {
       const from = new MemoryVault();
@@ -223,7 +223,7 @@ describe('damage in the first vault', () => {
     }
   });
 
-  test('damage after the copy leaves the copy intact', async () => {
+  test('damage in the first vault after the copy leaves the second vault intact', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);
@@ -256,7 +256,7 @@ describe('two vaults', () => {
     expect(other.objects).toEqual(before);
   });
 
-  test('different bytes under the same key are reported', async () => {
+  test('different bytes under the same key in the two vaults are reported', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const [lease = ''] = [...from.objects.keys()].filter((key) => key.startsWith('leases/'));

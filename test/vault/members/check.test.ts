@@ -29,7 +29,7 @@ function checkFixture() {
 }
 
 describe('destination checks during delivery', () => {
-  test('an unchecked destination is checked, and then not again for a week', async () => {
+  test('a new destination is checked, and then not again for a week', async () => {
     const { act, check, later } = checkFixture();
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
     await act('bank-b', { what: 'invite' });
@@ -66,7 +66,7 @@ describe('destination checks during delivery', () => {
     ]);
   });
 
-  test('an unreachable destination is degraded like a failed delivery, once per retry', async () => {
+  test('an unreachable destination counts as a failed delivery, once per retry', async () => {
     const { join, act, check, away, later, vault } = checkFixture();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await join('bank-a');

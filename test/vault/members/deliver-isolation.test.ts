@@ -75,7 +75,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(held('bank-a').length).toBeLessThan(shared().length);
   });
 
-  test('a hanging member delays no other', async () => {
+  test('a member whose delivery hangs delays no other member', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));
@@ -115,7 +115,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(arrived.slice(3)).toEqual([['bank-b', 'failed']]);
   });
 
-  test('a result for an old destination does not apply to a newly registered one', async () => {
+  test('a delivery result for an old destination does not apply to a newly registered one', async () => {
     const { vault, history, join, run, storeOf, register, act, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -185,7 +185,7 @@ describe('what is delivered', () => {
     expect(held('bank-a')).not.toContain(key);
   });
 
-  test('a manifest that does not follow the member’s newest is not delivered', async () => {
+  test('a manifest that does not continue the member’s newest one is not delivered', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -220,7 +220,7 @@ describe('what is delivered', () => {
     );
   });
 
-  test('bytes that are read a second time are verified again', async () => {
+  test('a file that is read a second time during delivery is verified again', async () => {
     const { vault, history, join, run, storeOf, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -262,7 +262,7 @@ describe('protection against a tampered vault', () => {
     expect(held('bank-a').filter((each) => each === key || each.startsWith('chain/'))).toEqual([]);
   });
 
-  test('a rolled-back vault is not taken as the end of a member’s history', async () => {
+  test('delivery fails if the vault was rolled back to before a manifest that the member already has', async () => {
     const { vault, history, run } = await fixture();
     const older = new Map(vault.objects);
     await history.seal(Buffer.from('b'));

@@ -196,7 +196,7 @@ describe('delivery to members', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
   });
 
-  test('an object that is there with other bytes is never overwritten, and suspends the member as TAMPERED', async () => {
+  test('an existing object with other bytes is never overwritten, and suspends the member as TAMPERED', async () => {
     const { history, join, run, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -221,7 +221,7 @@ describe('delivery to members', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');
   });
 
-  test('a lost response only repeats the request, and the receipts stay correct', async () => {
+  test('a lost response during delivery only repeats the request, and the receipts stay correct', async () => {
     const { history, join, run, held, shared, storeOf, later, receipts } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'), bytes('c'));
     await join('bank-a');
@@ -250,7 +250,7 @@ describe('delivery to members', () => {
     expect(chain.at(-1)?.value.totals).toMatchObject({ objects: shared().length, files: 20, unproven: 0 });
   });
 
-  test('a member that registers another destination is filled from the beginning', async () => {
+  test('a member that registers a new destination gets the whole history again', async () => {
     const { history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -278,7 +278,7 @@ describe('delivery to members', () => {
     expect(held('bank-a').length).toBeLessThan(shared().length);
   });
 
-  test('a member that drops chains during a delivery gets nothing further of them', async () => {
+  test('a member that unsubscribes from chains during a delivery gets no more of their files', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     for (let n = 0; n < 3; n++) await second.seal(bytes(String(n)));
@@ -299,7 +299,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('not even the first object of a dropped chain is delivered', async () => {
+  test('not even the first file is delivered of a chain that the member has just unsubscribed from', async () => {
     const { history, second, join, run, held, storeOf, act, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -314,7 +314,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toContain('chain/second/manifests/00000001.json');
   });
 
-  test('a member that briefly drops a chain is incomplete until the next delivery', async () => {
+  test('a member that briefly unsubscribes from a chain is incomplete until the next delivery', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));

@@ -95,7 +95,7 @@ describe('the manifests after a cursor', () => {
     expect(atOnce.most).toBe(16);
   });
 
-  test('each manifest costs four reads, and none is read twice', async () => {
+  test('delivering a manifest costs four vault reads, and none is read twice', async () => {
     const { units, calls, seal } = await chainOf(1);
     const first = (await units().next()).value as DeliveryUnit;
     await seal();

@@ -26,7 +26,7 @@ afterEach(async () => {
 describe('a delivery to a store that never answers', () => {
   const healthy = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 
-  test('nine members finish without delay, and the unresponsive one is degraded', async () => {
+  test('with one unresponsive member, the other nine finish without delay, and it is marked as degraded', async () => {
     const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join(...healthy, 'gone');

@@ -128,7 +128,7 @@ describe('a destination that another vault has filled', () => {
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });
 
-  test('a readable destination with only a format.json is delivered to', async () => {
+  test('a destination that has only a format.json accepts deliveries', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -171,7 +171,7 @@ describe('a copy that is newer than the vault', () => {
     ['the history', 9],
     ['everything', 1],
   ] as const)(
-    'a member ahead of the vault gets nothing and is not blamed: the vault has %s of an old day, and %i runs since',
+    'a member ahead of a rolled-back vault gets nothing and is not blamed (the vault has %s, and %i runs since)',
     async (keeps, runs) => {
       const { now, written } = await setBack(keeps);
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));

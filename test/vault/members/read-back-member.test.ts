@@ -93,7 +93,7 @@ describe('reading back delivered files', () => {
     expect([...store.keysRead].sort()).toEqual(held('bank-a'));
   });
 
-  test('a changed byte is TAMPERED: the member is suspended, and its object is left unchanged', async () => {
+  test('a changed byte in a member’s copy suspends the member as TAMPERED, and the object is left unchanged', async () => {
     const { store, week, member, newest, readBack, act, later } = await readable();
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     const right = store.objects.get(key) as Uint8Array;
@@ -119,7 +119,7 @@ describe('reading back delivered files', () => {
     ['longer', Buffer.from('file 0 and more')],
     ['shorter', Buffer.from('file')],
     ['empty', Buffer.alloc(0)],
-  ])('an object that is %s is TAMPERED', async (_, bytes) => {
+  ])('a member’s object that is %s is reported as TAMPERED', async (_, bytes) => {
     const { store, week, member } = await readable(1);
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     store.objects.set(key, bytes);
@@ -127,7 +127,7 @@ describe('reading back delivered files', () => {
     expect((await member()).fault?.name).toBe('TAMPERED');
   });
 
-  test('an endless object is not read to its end', async () => {
+  test('re-reading a member’s copy stops on an object that never ends', async () => {
     const { store, week, member } = await readable(1);
     store.read = async () =>
       (async function* () {
@@ -137,7 +137,7 @@ describe('reading back delivered files', () => {
     expect((await member()).fault?.name).toBe('TAMPERED');
   });
 
-  test('a missing object is MISSING_AT_MEMBER, and is not delivered again', async () => {
+  test('an object missing from a member’s copy is reported as MISSING_AT_MEMBER, and is not delivered again', async () => {
     const { store, week, member, run } = await readable();
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     store.objects.delete(key);
@@ -169,7 +169,7 @@ describe('reading back delivered files', () => {
     expect(await member()).toMatchObject({ state: 'degraded', fault: { name: MemberUnavailable.name } });
   });
 
-  test('re-reading starts over at a new destination, where earlier results do not count', async () => {
+  test('re-reading a member’s files starts over at a new destination, where earlier results do not count', async () => {
     const { store, readBack, joinReadable, run, newest } = await readable();
     await readBack('bank-a');
     const before = await newest();

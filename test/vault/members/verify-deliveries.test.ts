@@ -247,7 +247,7 @@ describe('verifying deliveries to members', () => {
     ]);
   });
 
-  test.each(WRONG)('%s is found and reported', async (_, spoil, code, about) => {
+  test.each(WRONG)('verifying deliveries detects %s', async (_, spoil, code, about) => {
     const report = await prove(await changed(spoil));
     expect(getFindings(report).map(({ code: each, about: what }) => [each, what])).toContainEqual([code, about]);
     expect([report.status, codes(report, 'bank-b')]).toEqual(['violated', []]);
@@ -295,7 +295,7 @@ describe('verifying deliveries to members', () => {
     expect([codes(none), none.members[0]]).toMatchObject([['RECEIPTS_MISSING'], { receipts: 0, head: null }]);
   });
 
-  test('receipts reveal that the end of a history was removed', async () => {
+  test('delivery receipts reveal that the newest backups were removed from the vault', async () => {
     const report = await prove(
       await changed((all) => {
         const key = getChainManifestKey('second', 3);

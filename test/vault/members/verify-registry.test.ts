@@ -109,7 +109,7 @@ describe('the registry of members', () => {
     expect(getFindings(report)).toContainEqual([code, about]);
   });
 
-  test('a missing registry is unknown, because a copy may not have it yet', async () => {
+  test('a missing member registry gives an unknown result, because a vault’s copy may not have it yet', async () => {
     const report = await prove(await changed((all) => [1, 2, 3].map((n) => all.delete(at(n)))));
     expect([report.status, getFindings(report)]).toEqual(['unknown', [['REGISTRY_MISSING', at(1)]]]);
   });

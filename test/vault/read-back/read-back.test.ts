@@ -52,7 +52,7 @@ describe('re-reading stored backups', () => {
     return copyAndOpen(fixture.vault, fixture.keys, 'sets');
   }
 
-  test('each backup is read once in each vault, and again before that result is stale', async () => {
+  test('each backup is re-read once in each vault, and again before that result goes stale', async () => {
     const { read, load } = await createBackups();
     const counts = [];
     for (const on of [1, 1, 5, 6]) counts.push((await read(on)).whole);
@@ -85,7 +85,7 @@ describe('re-reading stored backups', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a file damaged in both vaults stays, and is recorded until it is repaired', async () => {
+  test('a file damaged in both vaults is kept, and recorded as damaged until it is repaired', async () => {
     const { vault, second, read, load } = await createBackups();
     const key = findKey(vault, DUMP);
     for (const each of [vault, second]) flipBit(each, key);
@@ -98,7 +98,7 @@ describe('re-reading stored backups', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a changed file stays where nothing may be deleted, and is on record until its backup expires', async () => {
+  test('a changed file that cannot be deleted stays recorded as damaged until its backup expires', async () => {
     const { vault, second, read, load } = await createBackups();
     flipBit(second, findKey(second, DUMP));
     expect(await read(1, { second: { vault: second } })).toMatchObject({ repaired: [], damaged: [expect.any(String)] });
@@ -107,7 +107,7 @@ describe('re-reading stored backups', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a network error is "not read", never damage, and the others are read', async () => {
+  test('a network error while re-reading counts as "not read", never as damage, and other backups are still read', async () => {
     const { second, read, load } = await createBackups();
     const failing = Object.create(second) as MemoryVault;
     failing.read = async function* (key, range) {
@@ -128,18 +128,18 @@ describe('re-reading stored backups', () => {
     expect(report).toMatchObject({ damaged: [expect.any(String)], failure: { message: 'read-only' } });
   });
 
-  test('nothing counts as read based on a manifest signed by another key', async () => {
+  test('a backup whose manifest is signed by an untrusted key never counts as verified', async () => {
     const { read } = await createBackups();
     expect(await read(1, { trust: new Map() })).toMatchObject({ whole: 0, damaged: [] });
   });
 
-  test('nothing is written to the vault of another network', async () => {
+  test('re-reading writes nothing to the vault of another network', async () => {
     const { vault, read } = await createBackups();
     await read(1, { network: 'other' });
     expect(findKey(vault, /^evidence/)).toBe('');
   });
 
-  test('a backup too large for any read-back pass is a failure', async () => {
+  test('a backup that is too large to be re-read in any pass is reported as a failure', async () => {
     const { read } = await createBackups();
     expect(await read(1, {}, { bytesPerPass: 1 })).toMatchObject({ whole: 0, failure: { name: 'ReadBackTooLarge' } });
   });

@@ -62,7 +62,7 @@ describe('a report as a whole', () => {
   test.each([
     ['no key', () => [], 'unknown'],
     ['another key', () => [generateKeys().publicKey], 'not-met'],
-  ])('with %s, no requirement is reported as met', async (_, getKeys, result) => {
+  ])('with %s, the compliance report shows no requirement as met', async (_, getKeys, result) => {
     const report = await (await createGoodDay()).report({ policy: WITH_CHAIN, publicKeys: getKeys() });
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
   });
@@ -193,7 +193,7 @@ describe('the RPO', () => {
 });
 
 describe('encryption and the second copy', () => {
-  test('a single unencrypted backup is reported', async () => {
+  test('the compliance report flags even a single unencrypted backup', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([0], ['zstd']);
     await fixture.backUp([4], ['zstd', 'kms-envelope-v1']);
@@ -226,7 +226,7 @@ describe('encryption and the second copy', () => {
     });
   });
 
-  test('a volume snapshot is not known to be encrypted, and has no second copy', async () => {
+  test('the report counts a volume snapshot as not known to be encrypted, and without a second copy', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([0], ['age'], 'toy-1', async (captured) => ({
       ...captured,
@@ -253,14 +253,14 @@ describe('encryption and the second copy', () => {
     ['toy-1', /manifests\/00000006\.json/, /toy-1\/6: not copied/],
     ['toy-1', /at-4\/1\/app\.bin/, /toy-1\/2: in the second vault/],
     ['consortium', /\.rlp/, /consortium\/1: in the second vault/],
-  ])('%s has no second copy without %s', async (node, missing, detail) => {
+  ])('the report finds no second copy of %s without %s', async (node, missing, detail) => {
     const fixture = await createGoodDay();
     for (const key of fixture.second.objects.keys()) if (missing.test(key)) fixture.second.objects.delete(key);
     const row = findRow(await fixture.report({ policy: WITH_CHAIN }), 'second-copy', node);
     expect([row?.result, row?.details[0]]).toEqual(['not-met', expect.stringMatching(detail)]);
   });
 
-  test('a fresh backup without a copy counts as pending, and an expired one is not counted', async () => {
+  test('the report counts a fresh backup without a copy as pending, and does not count an expired one', async () => {
     const fixture = await createGoodDay();
     await fixture.backUp([23]);
     await expire(fixture, 2);
@@ -327,7 +327,7 @@ describe('a member in the report', () => {
     return (member = 'bank-a') => findRow(report, 'members', member);
   };
 
-  test('a member that got a run late or never counts as not served', async () => {
+  test('the report counts a member that got a backup late or never as not served', async () => {
     expect((await assess((fixture) => fixture.deliver(9)))()).toMatchObject({
       result: 'not-met',
       details: ['consortium/1: late by 2 h'],
@@ -335,7 +335,7 @@ describe('a member in the report', () => {
     expect((await assess(async () => {}))()).toMatchObject({ result: 'not-met', figures: { delivered: 0, late: 1 } });
   });
 
-  test('a paused member is not owed later runs, and a new one has no deadline for earlier runs', async () => {
+  test('the report expects no deliveries to a member after it paused, and sets no deadline for runs before it joined', async () => {
     const row = await assess(async (fixture) => {
       await fixture.deliver(2);
       await fixture.act(3, 'bank-a', { what: 'set', environmentBackupTarget: false });

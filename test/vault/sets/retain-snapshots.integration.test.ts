@@ -127,7 +127,7 @@ describe('retention of backups with RDS snapshots', () => {
     ]);
   });
 
-  test('a run killed before or after any deletion is completed by the next', async () => {
+  test('a retention run killed before or after any deletion is completed by the next', async () => {
     for (const lost of [false, true]) {
       for (const nth of [1, 2]) {
         const { rds, plan, ports, ids } = await withSets(at(1), at(2));
@@ -149,7 +149,7 @@ describe('retention of backups with RDS snapshots', () => {
     }
   });
 
-  test('a snapshot that RDS will not delete now is left, with its reference, to the next run', async () => {
+  test('a snapshot that RDS will not delete now is left to the next retention run, with its reference', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2));
     rds.onCall(({ action }) =>
       action === 'DeleteDBSnapshot' ? { code: 'InvalidDBSnapshotState', status: 400 } : undefined,

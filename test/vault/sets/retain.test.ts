@@ -60,7 +60,7 @@ describe('retention of a node', () => {
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);
   });
 
-  test('a clock that jumps ahead ends no hold until a week of backups confirms it', async () => {
+  test('a clock that jumps ahead ends no backup’s protection from deletion until a week of backups confirms it', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
     const isKeptOn = async (day: number) => (await planRetention(question(vault, 1, at(day, 0)))).sets.at(-1)?.keep;
@@ -72,7 +72,7 @@ describe('retention of a node', () => {
     expect(await isKeptOn(373)).toBe(false);
   });
 
-  test('a released hold no longer protects its backup, even after a long pause', async () => {
+  test('a backup is no longer protected from deletion once its hold is released, even after a long pause', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     for (const until of [at(10, 0), at(9, 0)])
       await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until }, ports(vault));

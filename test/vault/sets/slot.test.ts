@@ -73,7 +73,7 @@ describe('the lease on a scheduled run', () => {
     expect(await setsIn(vault)).toHaveLength(1);
   });
 
-  test('a dead holder’s run is taken over at once, and the old holder stops at its next write', async () => {
+  test('a dead process’s backup is taken over at once, and the old process stops at its next write', async () => {
     const vault = new MemoryVault();
     const dead = createToySteps({ vault, keys }, buildToyRun(SLOT));
     expect(await dead.claim('dead')).toMatchObject({ outcome: 'taken', fence: 1 });

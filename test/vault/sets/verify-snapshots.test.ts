@@ -136,7 +136,7 @@ describe('the verdict', () => {
     ],
   ) => evaluateInvariants({ laws: [law, second], sameIdentity: [], readings, order }).status;
 
-  test('an invariant on a snapshot is judged by the backup order, and is unknown without it', () => {
+  test('consistency with a snapshot is judged by the backup order, and is unknown without it', () => {
     for (const readings of [
       [snapshot('app'), snapshot('ledger')],
       [dump('app', 'seen', 9), snapshot('ledger')],
@@ -148,7 +148,7 @@ describe('the verdict', () => {
     }
   });
 
-  test('two dumps are judged by their positions, even next to a snapshot', () => {
+  test('two dumps are compared by their ledger positions, even if the backup also has a snapshot', () => {
     expect(verdict([dump('app', 'seen', 9), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('violated');
     expect(verdict([dump('app', 'seen', 8), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('proven');
     const unread = { component: 'app', role: 'app', reading: { status: 'unknown', reason: 'a schema' } as const };

@@ -89,7 +89,7 @@ describe('verifying from a checkpoint', () => {
     expect([...old, ...now].filter((key) => read.has(key))).toEqual(now);
   });
 
-  test('anything missing or changed is found just as without a checkpoint', async () => {
+  test('verifying from a checkpoint finds anything missing or changed, just as without one', async () => {
     const kinds = Map.groupBy(vault.objects.keys(), (key) => key.replaceAll(/[0-9a-f]{64}|\d+|bank-./g, '#'));
     expect(kinds.size).toBeGreaterThan(10);
     for (const [first = '', ...more] of kinds.values()) {

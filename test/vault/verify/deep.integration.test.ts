@@ -45,7 +45,7 @@ describe('verify --deep', () => {
   test.each([
     ['a protocol that is not known here', registered],
     ['contents that cannot be read here', () => toyProtocol],
-  ])('a deep check of %s verifies at least the bytes', async (_, lookupProtocol) => {
+  ])('verify --deep of %s checks at least the bytes', async (_, lookupProtocol) => {
     const vault = await oneSet();
     const whole = await proveWith(vault, lookupProtocol);
     expect(whole.status).toBe('unknown');
@@ -54,7 +54,7 @@ describe('verify --deep', () => {
     expect((await proveWith(vault, lookupProtocol)).status).toBe('violated');
   });
 
-  test('a deep check can be repeated with the same result', async () => {
+  test('verify --deep can be repeated with the same result', async () => {
     const vault = await oneSet();
     expect((await proveWith(vault, () => knowing)).status).toBe('proven');
     expect((await proveWith(vault, () => knowing)).status).toBe('proven');
@@ -69,7 +69,7 @@ describe('verify --deep', () => {
     expect(sets[0]?.findings.filter(({ code }) => code === 'BYTES_CHANGED')).toHaveLength(2);
   });
 
-  test('a backup whose positions could not be read at the time stays unknown', async () => {
+  test('a backup whose ledger positions could not be read when it was made stays unverified', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     expect((await proveWith(vault, () => knowing)).status).toBe('unknown');
   });

@@ -26,7 +26,7 @@ async function readThrough(change: (bytes: Uint8Array) => Iterable<Uint8Array>):
   return outcomes;
 }
 
-test('intact and truncated files are recorded, but a missing decryption key is not', async () => {
+test('verify records intact and truncated files, but records nothing if the decryption key is missing', async () => {
   expect(await readThrough((bytes) => [bytes])).toEqual(['whole']);
   expect(await readThrough((bytes) => [bytes.subarray(0, 200_000)])).toEqual(['damaged']);
 });

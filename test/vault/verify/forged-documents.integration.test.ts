@@ -284,7 +284,7 @@ const UNSIGNED: readonly (readonly [what: string, key: string, value: object, co
   ['a history number 0', `chain/${CHAIN_NODE}/manifests/00000000.json`, {}, ['MANIFEST_FOREIGN']],
 ];
 
-test.each(UNSIGNED)('unsigned files are checked too: %s', async (_, key, value, expected) => {
+test.each(UNSIGNED)('verify checks unsigned files too: %s', async (_, key, value, expected) => {
   const report = await prove(await changed((objects) => objects.set(key, toCanonicalBytes(value))));
   expect(codes(report)).toEqual(expected);
 });
@@ -304,7 +304,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(warnings).toEqual([expect.stringContaining('seals are not checked')]);
   });
 
-  test.each(OF_A_CHAIN)('a forgery is found in the vault and at a member: %s', async (_, tell, code) => {
+  test.each(OF_A_CHAIN)('verify detects a forged document in the vault and at a member: %s', async (_, tell, code) => {
     const vault = await changed(tell);
     for (const place of [vault, await createMemberCopy(vault)]) {
       const report = await prove(place);
@@ -312,7 +312,7 @@ describe('documents signed by someone who has the signing key', () => {
     }
   });
 
-  test.each(OF_SETS)('a forgery is found in the vault: %s', async (_, tell, code) => {
+  test.each(OF_SETS)('verify detects a forged document in the vault: %s', async (_, tell, code) => {
     const report = await prove(await changed(tell));
     expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
   });
@@ -423,7 +423,7 @@ test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
 );
 
 describe('a vault of a newer format', () => {
-  test('the whole vault is unknown if its layout is not version 1', async () => {
+  test('a vault whose layout is not version 1 is reported as unknown', async () => {
     const vault = await changed((objects) => {
       objects.set('format.json', Buffer.from('{"format":"ledgerhold/vault/2","network":"acme"}'));
     });

@@ -34,7 +34,7 @@ const codes = ({ chains, findings }: VerifyReport) =>
   [...findings, ...chains.flatMap((chain) => chain.findings)].map(({ code }) => code);
 
 describe('the history of a chain', () => {
-  test('a history verifies with its head, and abandoned blocks are counted separately', async () => {
+  test('a chain’s history verifies up to its newest block, and abandoned blocks are counted separately', async () => {
     const report = await prove(fixture.vault);
     expect(codes(report)).toEqual([]);
     expect(report.status).toBe('proven');
@@ -49,7 +49,7 @@ describe('the history of a chain', () => {
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
   });
 
-  test('one flipped bit in any object except leases fails verification', async () => {
+  test('one flipped bit in any object of a chain’s history except leases fails verification', async () => {
     for (const [key, bytes] of fixture.vault.objects) {
       const at = Math.floor(bytes.length / 2);
       const vault = changed((objects) => {
@@ -61,7 +61,7 @@ describe('the history of a chain', () => {
     }
   });
 
-  test('any missing object except a lease is found', async () => {
+  test('any missing object of a chain’s history, except a lease, is detected', async () => {
     for (const key of fixture.vault.objects.keys()) {
       // The newest lease may be gone: leases prove nothing.
       if (key.startsWith('leases/')) continue;
@@ -92,7 +92,7 @@ describe('the history of a chain', () => {
     expect(codes(await prove(vault, { expectHead: heads[0]?.sha256 }))).toContain('HEAD_MISSING');
   });
 
-  test('a run confirmed by fewer validators than required fails verification', async () => {
+  test('a chain backup confirmed by fewer validators than required fails verification', async () => {
     const thin = await createHistoryFixture(4, { rule: 2 });
     await thin.run('one');
     const { vault, keys } = thin;
@@ -135,7 +135,7 @@ describe('the history of a chain', () => {
     expect(names.at(-1)).toBe('one-block-4-7.rlp');
   });
 
-  test('a break in the blocks is found even if it is signed with the real key', async () => {
+  test('a break in the block sequence is detected even if the backup is signed with the real key', async () => {
     // What stands: one-block-0-3, two-block-4-7, two-block-8-11.
     const middle = await record('two-block-4-7');
     expect(await sealed(() => ({ orphaned: [middle] }))).toContain('HISTORY_GAP');

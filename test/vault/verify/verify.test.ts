@@ -126,7 +126,7 @@ describe('verify', () => {
     expect(codes(report)).toContain('MANIFEST_FOREIGN');
   });
 
-  test('a backup taken in reversed order is refused by the real protocol’s rules', async () => {
+  test('a backup whose databases were dumped in reverse order fails verification', async () => {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     await runToyBackup({ ...fixture, protocol: { ...toyProtocol, order: [['ledger', 'app']], laws: [] } }, 'reversed');
     const report = await prove(fixture.vault, fixture.keys);
@@ -134,7 +134,7 @@ describe('verify', () => {
     expect(codes(report)).toEqual(expect.arrayContaining(['ORDER_VIOLATED', 'VERDICT_WRONG']));
   });
 
-  test('positions that violate an invariant fail, whatever order the receipts claim', async () => {
+  test('inconsistent ledger positions fail verification, whatever order the receipts claim', async () => {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     const forked = { app: buildReading('app', 'seen', 8), ledger: buildReading('ledger', 'end', 7) };
     await runToyBackup({ ...fixture, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);

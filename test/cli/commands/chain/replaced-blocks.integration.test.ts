@@ -42,7 +42,7 @@ describe('blocks that the chain replaced after their backup', () => {
     ['IBFT', ibft, {}],
     ['Raft', raft, {}],
     ['a chain with `finalized`', plain, { finalized: 17 }],
-  ])('replaced blocks of %s are a warning of the run', async (_, consensus, finality) => {
+  ])('a backup warns if blocks of %s were replaced since they were saved', async (_, consensus, finality) => {
     const { later } = await backUpEarlier(consensus);
     await network.start([{ ...later, ...finality }, later]);
     expect(await network.run(2, 'backup')).toMatchObject({

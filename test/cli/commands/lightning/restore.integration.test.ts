@@ -348,7 +348,7 @@ describe('lightning records', () => {
     expect(statSync(join(cwd, 'old.sqlite3')).mode & 0o777).toBe(0o600);
   });
 
-  test('`records` and `ship` report invalid arguments', async () => {
+  test('`lightning records` and `lightning ship` report invalid arguments', async () => {
     const to = ['--vault', join(cwd, 'vault'), '--recipient', 'age1bad', '--once'];
     expect(await on('old', 'ship', '--node', 'typo', '--folder', 'replica', ...to)).toMatchObject({
       code: 'USAGE_ERROR',

@@ -70,7 +70,7 @@ const check = async (faults: { name: string; message: string; remedy: string }[]
 };
 
 describe('members of a deployed network', () => {
-  test('check and deliver start the delivery on AWS, and do not claim that it has finished', async () => {
+  test('on a deployed network, `members check` and `deliver` start the work on AWS, and do not claim that it finished', async () => {
     const added = await cli('members', 'add', 'bank-a', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_ASKED', state: 'invited', environmentBackupTarget: true });
     expect(starts()).toEqual(['bank-a_2']);
@@ -139,7 +139,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toEqual([...started, 'bank-a_5']);
   });
 
-  test('each change within a minute starts a check, and repeats without a change start only one', async () => {
+  test('each change to a member starts a check, but repeating a command within a minute starts only one', async () => {
     for (let n = 0; n < 2; n += 1) {
       const execution = expect.stringMatching(/:execution:ledgerhold-acme_Deliveries:bank-a_\d{8}T\d{4}_2$/);
       expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({

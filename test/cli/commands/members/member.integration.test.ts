@@ -91,7 +91,7 @@ test('a member without a config can get a template, register, receive files, pau
   expect(await member('resume')).toMatchObject({ exit: 5, error: { remedy: expect.stringMatching(/member status/) } });
 });
 
-test('the template admits the delivery role of an operator in another Region', async () => {
+test('a member’s bucket template allows the delivery role of an operator in another Region', async () => {
   Object.assign(api.ports, { namedRegion: 'eu-north-1' });
   expect(await member('template', '--for', 'cdk')).toMatchObject({
     role: expect.stringMatching(/eu-north-1_Delivery$/),
@@ -138,7 +138,7 @@ test('a member’s commands change nothing on bad input', async () => {
   expect(api.vault.objects.size).toBe(0);
 });
 
-test('a refused signature is reported without the session token', async () => {
+test('a rejected AWS signature is reported without showing the session token', async () => {
   process.env['AWS_SECRET_ACCESS_KEY'] = 'another';
   const { exit, stderr } = await run(['status']);
   expect([exit, stderr.includes(credentials.sessionToken)]).toEqual([2, false]);

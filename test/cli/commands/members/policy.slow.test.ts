@@ -236,7 +236,7 @@ describe('the key that a template makes', () => {
   ];
 
   test.each(TEMPLATES.filter(([kind]) => kind !== 'json'))(
-    'the key in the template for %s is the member’s, and we may use it only through S3 for this bucket',
+    'the KMS key in the template for %s belongs to the member, and we may use it only through S3 for this bucket',
     async (kind, parse, _plainly, fully) => {
       const { keyPolicy = { Version: '2012-10-17', Statement: [] } } = await reads(parse, ['--for', kind, ...fully]);
       expect((await evaluateCases(keyPolicy, MAY)).denied).toEqual([]);

@@ -94,7 +94,7 @@ describe('a member that verifies repeatedly', () => {
     expect(existsSync(join(cwd, 'seen.json'))).toBe(false);
   });
 
-  test('a damaged state file makes verification fail, and is not changed', async () => {
+  test('a damaged state file of verify makes verification fail, and is not changed', async () => {
     await member('bank-a');
     await writeFile(join(cwd, 'seen.json'), '{"format":"ledgerhold/seen/1"');
     const refused = await visit('bank-a');
@@ -130,7 +130,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(others);
   });
 
-  test('the state file needs an existing folder, and cannot be used with single backups', async () => {
+  test('verify’s state file needs an existing folder, and cannot be used with single backups', async () => {
     await member('bank-a');
     expect((await verify('--vault', 'bank-a', '--remember', 'no/seen.json')).exit).toBe(2);
     expect((await verify('1', '--vault', 'bank-a', '--remember', 'seen.json')).exit).toBe(2);
@@ -197,7 +197,7 @@ describe('comparing two members’ copies', () => {
     }
   });
 
-  test('a different signing key is reported', async () => {
+  test('comparing two members’ copies reports if they have different signing keys', async () => {
     await member('bank-a');
     await writeFile(join(cwd, 'public-key.pem'), generateKeys().publicKey);
     expect((await visit('bank-a')).exit).toBe(1);

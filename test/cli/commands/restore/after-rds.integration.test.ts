@@ -62,7 +62,7 @@ describe('after a restore in RDS', () => {
     expect(stdout).toContain('bank/1 was not taken from the sources in the config');
   });
 
-  test('--undo lets backups use the old instance again, and refuses the restored one', async () => {
+  test('after restore --undo, backups use the old RDS instance again, and refuse the restored one', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     await network.editConfig('rds: ledger', 'rds: ledger-bank-1');
@@ -100,7 +100,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
-  test('reapplying a plan after another one refuses the other plan’s instance', async () => {
+  test('after an earlier plan is applied again, backups refuse the instance that the later plan created', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -155,7 +155,7 @@ describe('after a restore in RDS', () => {
   test.each([
     [4000, 4000, []],
     [105, undefined, [expect.stringContaining('ledger-bank-1 --max-allocated-storage 110')]],
-  ])('an autoscaling limit of %i GiB is restored or reported', async (limit, set, dropped) => {
+  ])('an RDS storage autoscaling limit of %i GiB is restored, or else reported', async (limit, set, dropped) => {
     await using network = await startBank({ MaxAllocatedStorage: limit });
     await network.cli('restore', 'plan', '--out', 'plan.json');
     const { json } = await network.cli('restore', 'apply', 'plan.json', '--fenced', '--json');
@@ -182,7 +182,7 @@ describe('during a restore of several nodes', () => {
     network.cli('restore', 'apply', `lost/${node}-1.json`, ...more);
   const check = (network: DeployedNetwork) => network.cli('restore', 'check', 'lost/network.json');
 
-  test('no node being restored is backed up between the first apply and the check', async () => {
+  test('nodes that are being restored are not backed up until `restore check` has passed', async () => {
     await using network = await planLoss();
     await apply(network, 'sync', '--fenced');
     await expect(network.backUp('bank')).rejects.toMatchObject({
@@ -205,7 +205,7 @@ describe('during a restore of several nodes', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a dry run and a refused apply stop no backup', async () => {
+  test('neither a dry run nor a refused restore blocks backups', async () => {
     await using network = await planLoss();
     await apply(network, 'sync', '--dry-run', '--fenced');
     expect(await apply(network, 'sync')).toMatchObject({ exit: 5 });

@@ -87,7 +87,7 @@ test('a changed file in the second vault fails verify, and catch-up copies nothi
   );
 });
 
-test('a member that is ahead gets nothing and stays active, and the vault catches up from it', async () => {
+test('a member with newer backups than the vault gets nothing and stays active, and the vault catches up from it', async () => {
   await mkdir(join(cwd, 'a'));
   await run('members', 'add', 'bank-a', '--folder', join(cwd, 'a'), '--deliver');
   await run('deliver');

@@ -110,7 +110,7 @@ describe('restore plan of a chain', () => {
     },
   );
 
-  test('apply refuses a geth version that no longer supports such chains', async () => {
+  test('a chain restore refuses a geth version that no longer supports this kind of chain', async () => {
     await writeFile(join(folder, 'clique.json'), '{"config":{"clique":{"period":1}}}');
     await plan('vault', 'clique-plan.json');
     const args = ['restore', 'apply', 'clique-plan.json', '--to', 'clique', '--public-key', 'public-key.pem'];
@@ -190,7 +190,7 @@ describe('restore apply of a chain', () => {
     expect((await cli(['restore', 'apply', 'good.json', '--to', 'genesis.json', ...args])).exit).toBe(5);
   });
 
-  test('a chain restore has nothing to undo', async () => {
+  test('undoing a chain restore is refused, since there is nothing to undo', async () => {
     const { exit, json } = await cli(['restore', 'apply', 'good.json', '--to', 'restored', '--undo']);
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
     expect(existsSync(join(folder, 'restored', 'chain.rlp'))).toBe(true);

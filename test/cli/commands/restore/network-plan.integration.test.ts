@@ -142,7 +142,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect(json()).toMatchObject({ set: 'sync/1', otherNodes: [{ node: 'bank', set: 'bank/1' }] });
   });
 
-  test('the backups of a sequencer under its former name do not hold a member back', async () => {
+  test('a sequencer’s backups under its former name do not force a member onto an older backup', async () => {
     await backUp('renamed', sequencer(40));
     expect((await planFromVault('--node', 'bank', '--json')).json()).toMatchObject({
       set: 'bank/2',
@@ -170,7 +170,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('inconsistent plans exit with 5', async () => {
+  test('restore plan exits with 5 if the chosen backups are inconsistent', async () => {
     await backUp('sync', sequencer(900, { servesFrom: [time('position', 500)] }));
     expect(await planFromVault('--lost', 'bank', 'sync')).toMatchObject({
       exit: 5,
@@ -200,7 +200,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('an unreachable sequencer is compared by its backup', async () => {
+  test('a plan compares with a sequencer’s backup if the sequencer is unreachable', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });

@@ -143,7 +143,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(toTagRecord(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
   });
 
-  test('a restore test uses one copy, and reads both databases in it', async () => {
+  test('a restore test of a server with two databases uses one copy, and reads both', async () => {
     await using network = await startValidator();
     const targets = await loadDrillTargets(network.vault, 'validator', 1, DRILL_SUBNET);
     const set = { manifest: await readFirstSet(network), expired: false, findings: [], receipts: new Map() };

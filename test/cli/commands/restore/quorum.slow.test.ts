@@ -109,7 +109,7 @@ async function runInShell(script: string, env?: Environment) {
 }
 
 describe('the kinds of GoQuorum networks', () => {
-  test('a Raft chain is checked without starting Raft, and joins under a new id', async () => {
+  test('a restored Raft chain is checked without starting Raft, and the node rejoins under a new id', async () => {
     await backUp({});
     await plan();
     const { exit, json } = await apply();
@@ -157,7 +157,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).toContain('--istanbul.blockperiod 1');
   });
 
-  test('doctor, plan and apply notice a genesis that lacks a transition of the nodes', async () => {
+  test('doctor, plan and apply notice a genesis file that lacks a rule change that the nodes have', async () => {
     await backUp(QBFT);
     const config = { ...QBFT, transitions: [{ block: 500, blockperiodseconds: 2 }] };
     await configure(await startNode(chain, config));
@@ -172,7 +172,7 @@ describe('the kinds of GoQuorum networks', () => {
   });
 });
 
-test('a restore test of an abandoned fork runs by its backup’s name', async () => {
+test('an abandoned fork can be restore-tested by the name of its backup', async () => {
   await backUp(QBFT);
   await backUp(QBFT, await extendChain(chain, 5, buildBranch(8, 2)));
   const { exit, stdout } = await cli(['drill', '--set', 'consortium/1']);
@@ -268,7 +268,7 @@ describe('other nodes and copies', () => {
     ['a longer branch', 4, 9, 'other-branch'],
     ['a shorter branch', 4, 2, 'other-branch'],
     ['another chain', 0, 12, 'other-chain'],
-  ])('a surviving node on %s stops apply, even after it stops answering', async (_, keep, more, state) => {
+  ])('a surviving node on %s blocks the restore, even after it stops answering', async (_, keep, more, state) => {
     const { survivors } = await plan(
       '--survivor',
       await startNode(await extendChain(chain, keep, buildBranch(more, 2))),

@@ -125,7 +125,7 @@ describe('databases in RDS and on self-hosted servers', () => {
     expect(stays).toMatchObject({ exit: 3, json: { error: { name: 'PositionUnread' } } });
   });
 
-  test('each database of a named node needs a log, and all logs need a common time', async () => {
+  test('a point-in-time plan needs a log for each database of a named node, and a time that all logs cover', async () => {
     await configure([inRds('mediator'), logged('sequencer')], [logged('participant'), own('app')]);
     const alone = await plan('--node', 'bank', '--at', 'latest');
     expect(alone).toMatchObject({ exit: 2, json: { error: { message: expect.stringMatching(/^bank\/app must go/) } } });

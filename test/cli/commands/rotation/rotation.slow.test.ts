@@ -156,7 +156,7 @@ ${more}`,
     await rm(join(cwd, 'vault', getLeaseKey('node-1', 'another', 1)));
   });
 
-  test('a failed backup says that no key may be revoked', async () => {
+  test('a failed backup during a key rotation says that no key may be revoked', async () => {
     const before = await setsNow();
     const { exit, stderr } = await cli(['rotation', 'begin', '--key', SIGNING], {
       env: { ...env(), SEQUENCER: server.url('postgres') },

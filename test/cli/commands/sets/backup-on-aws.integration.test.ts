@@ -250,7 +250,7 @@ describe('status of a node that is deployed', () => {
   });
 });
 
-test('an error’s kind and remedy are looked up by name in the error docs', async () => {
+test('a remote error’s kind and remedy are looked up by name in the error docs', async () => {
   expect(await readErrorKindAndRemedy('StaleSet')).toEqual({
     kind: 'violation',
     remedy: expect.stringMatching(/^[A-Z].*\.$/),

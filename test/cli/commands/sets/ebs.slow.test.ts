@@ -107,7 +107,7 @@ nodes:
     await rm(folder, { recursive: true, force: true });
   });
 
-  test('are snapshotted together, and restored by the plan’s commands', async () => {
+  test('EBS volumes are snapshotted together, and restored by the plan’s commands', async () => {
     const earlier = (await snapshots()).map(({ id }) => id);
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
     const taken = (await snapshots()).filter(({ id }) => !earlier.includes(id));

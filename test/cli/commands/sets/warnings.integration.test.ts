@@ -82,11 +82,11 @@ describe('a database on a volume causes a warning', () => {
   };
   const noCopy = expect.stringMatching(/^the vault has no data of participant/);
 
-  test('because the vault has no copy of it', async () => {
+  test('a database on a volume gets a warning that the vault has no copy of it', async () => {
     expect(await warned(nodeOn('node-2', 'data-2'))).toEqual([noCopy]);
   });
 
-  test('because a restore also rolls back another node on the volume', async () => {
+  test('a database on a shared volume gets a warning that a restore also rolls back the other node', async () => {
     const shared = expect.stringMatching(/^node-2 is on the volume canton\/data-1 too/);
     expect(await warned(nodeOn('node-2', 'data-1'), nodeOn('node-3', 'data-3'))).toEqual([noCopy, shared]);
   });

@@ -61,7 +61,7 @@ describe('which blocks a backup of payloads covers', () => {
     return { vault: fixture.vault, notes };
   }
 
-  test('verify reports the covered blocks if the chain’s history agrees', async () => {
+  test('verify reports which blocks a payload backup covers, if the chain’s history agrees', async () => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts(notes))).toEqual([
       expect.objectContaining({
@@ -85,7 +85,7 @@ describe('which blocks a backup of payloads covers', () => {
     ]);
   });
 
-  test('the covered blocks are unknown if the chain’s history is not in the vault', async () => {
+  test('the blocks that a payload backup covers are unknown if the chain’s history is not in the vault', async () => {
     const { notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(new MemoryVault(), receipts(notes))).toMatchObject([
       { level: 'unknown', code: 'CHAIN_ABSENT' },

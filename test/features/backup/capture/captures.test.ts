@@ -56,7 +56,7 @@ describe('createLocalCaptures', () => {
     job.resolve(captured);
   });
 
-  test('a poll returns when the dump ends or its wait is over', async () => {
+  test('polling a dump returns when it ends or the wait is over', async () => {
     const { captures, job } = fixture();
     const handle = await captures.start(order);
     expect(await captures.poll(handle, 0.01)).toEqual({ ended: false, progress: { bytes: 7 } });
@@ -67,7 +67,7 @@ describe('createLocalCaptures', () => {
     expect(await captures.finish(handle)).toBe(captured);
   });
 
-  test('poll and finish rethrow the original failure, which is reported once', async () => {
+  test('polling and finishing a failed dump rethrow the original error, which is reported once', async () => {
     const { captures, job, events } = fixture();
     const handle = await captures.start(order);
     const failure = new Error('it broke');
@@ -86,7 +86,7 @@ describe('createLocalCaptures', () => {
     await expect(captures.finish(handle)).rejects.toBe(reason);
   });
 
-  test('a handle from another process is refused with a named error', async () => {
+  test('a dump handle from another process is refused with a named error', async () => {
     const { captures } = fixture();
     await expect(captures.poll('node/slot/1/gone', 0)).rejects.toThrow('no capture node/slot/1/gone');
   });

@@ -214,7 +214,7 @@ describe('retention of chunks', () => {
     expect(await read(vault, 1)).toBe('x');
   });
 
-  test('retention by a version without chunks removes nothing that another backup needs', async () => {
+  test('an older release’s retention, which does not know chunks, removes none that a backup needs', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });

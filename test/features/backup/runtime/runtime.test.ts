@@ -278,7 +278,7 @@ describe('aborting a local workflow run', () => {
     await expect(run.run({ s: 300 }, { ...options, signal: stop.signal })).rejects.toThrow('Ctrl-C');
   });
 
-  test('a run that exceeds its time limit ends like an abort', async () => {
+  test('a workflow that exceeds its time limit ends as if it was aborted', async () => {
     const definition = {
       ...machine('A', { A: task('a', { Catch: catchAll, End: true }), ...baseOptions }),
       TimeoutSeconds: 1,

@@ -87,7 +87,7 @@ test('doctor refuses to adopt a vault that was continued in a newer format', asy
   );
 });
 
-test('the vault’s members are compared with those of the config', async () => {
+test('before adopting a retained vault, doctor compares its members with those of the config', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   const registry = { vault, clock: { now: () => new Date(0) }, network: NetworkName.parse('acme'), by: 'a test' };
@@ -111,7 +111,7 @@ test('doctor reports a retained secret that `aws.retained` lacks, since deployin
   expect(found[1]).toMatch(/^fail `aws.retained` lacks arn:\S+, whose .* Run `ledgerhold init --retained` again/);
 });
 
-test('a key pending deletion is refused, with how to cancel that', async () => {
+test('doctor refuses a KMS key that is pending deletion, and says how to cancel that', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const look = () => Promise.reject(new RetainedUnusable('the key K is PendingDeletion', 'Cancel it.'));
@@ -120,7 +120,7 @@ test('a key pending deletion is refused, with how to cancel that', async () => {
   );
 });
 
-test('a leftover vault that the config does not adopt is reported', async () => {
+test('doctor reports a vault from a deleted stack that the config does not adopt', async () => {
   const s3 = bucket();
   expect(await runCheck(s3, context('', NAMED))).toEqual([]);
   await s3.vaultOf('acme');
@@ -129,12 +129,12 @@ test('a leftover vault that the config does not adopt is reported', async () => 
   ]);
 });
 
-test('secrets can be adopted without a vault', async () => {
+test('secrets from a deleted stack can be adopted without a vault', async () => {
   const found = await runCheck(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
 
-test('a leftover vault is also reported if only secrets are adopted', async () => {
+test('a vault from a deleted stack is also reported if only secrets are adopted', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));
@@ -144,7 +144,7 @@ test('a leftover vault is also reported if only secrets are adopted', async () =
   ]);
 });
 
-test('a deployed network’s vault is not a leftover', async () => {
+test('a deployed network’s vault is not reported as left over from a deleted stack', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context('', NAMED), undefined, true);

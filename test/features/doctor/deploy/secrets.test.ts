@@ -28,7 +28,7 @@ nodes:
   return findings.map(({ level, text: found }) => `${level} ${found}`);
 }
 
-test('existing secrets pass, and each is requested once', async () => {
+test('doctor passes secrets that exist, and requests each once', async () => {
   const asked: string[] = [];
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     asked.push(id);

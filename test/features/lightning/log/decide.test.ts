@@ -20,7 +20,7 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('PRAGMAs alone never replace a write or create a version', () => {
+  test('SQLite PRAGMAs alone never replace a logged write or create a new version', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });
@@ -30,7 +30,7 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('repeating the same write changes nothing, even after PRAGMAs', () => {
+  test('sending the same write to the log again changes nothing, even after PRAGMAs', () => {
     const newest = { version: 7, write: 'written', record: 'pragmas' };
     expect(classifyWrite(newest, { version: 7, digest: 'written', isPragmaOnly: false })).toBe('repeat');
     expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');

@@ -17,7 +17,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a stepwise copy has every byte, whatever the size of the last step', () => {
+test('a file copied in steps has every byte, whatever the size of the last step', () => {
   const from = join(folder, 'from');
   const to = join(folder, 'to');
   for (const size of [0, 1, 4 * MEGABYTE, 4 * MEGABYTE + 1]) {

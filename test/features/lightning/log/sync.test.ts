@@ -28,7 +28,7 @@ beforeEach(() => {
   syncs.length = 0;
 });
 
-test('a write is acknowledged after one sync, never before', async () => {
+test('a write is acknowledged after exactly one fsync, never before', async () => {
   using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) {

@@ -55,7 +55,7 @@ describe('the config of lightningd', () => {
     expect(getDatabasePath(config)).toBe(resolve(config.folder, file));
   });
 
-  test('only the `--conf` file counts, if there is one', async () => {
+  test('lightningd’s config comes only from the `--conf` file, if one is given', async () => {
     write('.lightning/config', 'alias=general\n');
     write('etc/lightningd.conf', 'lightning-dir=node\ntestnet\n');
     const config = await read('--conf=etc/lightningd.conf');

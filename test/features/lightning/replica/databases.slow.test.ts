@@ -34,7 +34,7 @@ describe('the databases of a replica', () => {
     await expect(restore.download(file)).rejects.toMatchObject({ code: 'EEXIST' });
   });
 
-  test('a snapshot replaces old writes while the node goes on, and its newest write can still be repeated', async () => {
+  test('a snapshot replaces old log entries while the node runs, and its newest write can still be sent again', async () => {
     await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const alice = await replica.connect();
     const writes = toyWrites(60);
@@ -51,7 +51,7 @@ describe('the databases of a replica', () => {
     expect(replica.warnings).toEqual([]);
   });
 
-  test('after changes without the plugin, the log is reset to the node’s database', async () => {
+  test('after the node ran without the plugin, the replica’s log is reset to the node’s database', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
@@ -76,7 +76,7 @@ describe('the databases of a replica', () => {
     expect(await alice.newest()).toBe(11);
   });
 
-  test('a scheduled check finds a log from which no database can be rebuilt', async () => {
+  test('the replica’s scheduled check detects a log from which no database can be rebuilt', async () => {
     await using replica = await ReplicaFixture.start({ verifyEvery: 50 });
     const alice = await replica.connect();
     for (const write of toyWrites(2)) await alice.append(write);

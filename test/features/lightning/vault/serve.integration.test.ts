@@ -77,7 +77,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
-  test('a synchronous vault allows no spooling, since a restore would not know of the spool', async () => {
+  test('a node that writes straight to a vault may not buffer changes locally, since a restore would miss them', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
       name: 'WriteRefused',

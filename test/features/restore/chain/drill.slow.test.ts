@@ -99,7 +99,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(await readdir(dir)).toEqual([]);
   });
 
-  test('the plan’s commands, run by hand, restore the same chain', async () => {
+  test('the plan’s commands, run by hand, restore the same chain as restore apply', async () => {
     const cwd = folder.path;
     await writeFile(join(cwd, 'public-key.pem'), keys.publicKey);
     const flags = ['--vault', fileURLToPath(packed.url), '--public-key', 'public-key.pem', '--genesis', 'genesis.json'];

@@ -100,7 +100,7 @@ test('a node’s runbook lists its commands in order, with the times of the last
   expect(lines).toContain('| restore app | 12 min |');
 });
 
-test('warnings about forking the network come first', () => {
+test('a runbook puts warnings about forking the network first', () => {
   const misfits = ['sync/sequencer: it is 3 s behind bank/participant'];
   const lines = formatNodeRunbook({ planned: { ...planned, conflicts: misfits }, undo: undefined });
   const [title, warning, ...rest] = lines.slice(lines.indexOf('## Do not')).filter((line) => line !== '');

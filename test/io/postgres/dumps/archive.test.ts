@@ -176,7 +176,7 @@ describe('a custom-format dump', () => {
     expect(facts).toEqual({ box: [{ schema: 'app', status: 'no-such-column', column: 'colour' }] });
   });
 
-  test('too many rows for a query are reported, and not kept', async () => {
+  test('a dump with too many rows for a query reports that, and keeps none', async () => {
     const rows = Array.from({ length: FACT_ROWS_LIMIT + 1 }, (_, id) => `${id}\tx\t${id}\n`);
     const archive = (count: number) => {
       const kept = [...rows.slice(0, count), '\\.\n'];

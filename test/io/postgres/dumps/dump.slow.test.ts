@@ -170,7 +170,7 @@ describeWithPostgres('dumping a database', () => {
       expect(error.message).toContain('shopp');
     });
 
-    test('a server that is down is an external failure', async () => {
+    test('dumping a server that is down counts as an external failure', async () => {
       const url = source().url.replace(`:${server.port}/`, ':1/');
       expect(await failing({ ...source(), url })).toMatchObject({ name: 'DatabaseUnavailable', kind: 'external' });
     });
@@ -237,7 +237,7 @@ describeWithPostgres('dumping a database', () => {
     });
   });
 
-  test('an abort ends the dump at once, and leaves nothing running', async () => {
+  test('aborting a dump ends it at once, and leaves nothing running', async () => {
     const abort = new AbortController();
     const reason = new Error('given up');
     const error = await failing(

@@ -20,7 +20,7 @@ describe('a dump beyond the limits', () => {
     expect([read, rows.hasEnded()]).toEqual([['7'], true]);
   });
 
-  test('an endless INSERT is refused', () => {
+  test('a dump with an endless INSERT is refused', () => {
     expect(() => TOO_LONG.map(createInsertRowReader(() => {}).feed)).toThrow('more than 67108864 bytes');
   });
 

@@ -53,7 +53,7 @@ describe('a plain dump for the vault', () => {
     expect((await readAndVerifyDumpFile(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
   });
 
-  test('statements are split the same way whatever the chunk boundaries', async () => {
+  test('SQL statements are split the same way whatever the chunk boundaries', async () => {
     const bytes = Buffer.from(dump(TABLE + ROWS));
     const scan = async (pieces: readonly Buffer[]): Promise<string> => {
       const parts = await Array.fromAsync(splitPlainDumpIntoParts(Readable.from(pieces)));

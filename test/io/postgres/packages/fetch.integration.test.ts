@@ -74,7 +74,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(asked).toEqual([`/t/token/conda-forge/${PATH}`, '/store/1?signed']);
   });
 
-  test('the binary’s folder path is patched without moving its other strings', async () => {
+  test('the install path inside a PostgreSQL binary is patched without moving its other strings', async () => {
     const { folder } = await installPostgresUnlessCached(offer, options('$&ä'));
     const [before, after] = await Promise.all(
       [join(root, 'files'), folder].map((each) => readFile(join(each, 'bin/postgres'))),
@@ -85,7 +85,7 @@ describe('PostgreSQL from conda-forge', () => {
     expect(strings).toEqual([`${folder}/share/zoneinfo`, `--a=${folder} --b=${folder}/lib`, 'the end']);
   });
 
-  test('two concurrent downloads give the same result', async () => {
+  test('two concurrent PostgreSQL downloads give the same result', async () => {
     const both = options('both');
     const [one, other] = await Promise.all([
       installPostgresUnlessCached(offer, both),

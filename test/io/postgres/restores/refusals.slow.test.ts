@@ -109,7 +109,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await drill('roles', dump)).toContain('its owner cannot create INDEX');
   });
 
-  test('a refused view makes the restore incomplete, and a refused key also omits its foreign keys', async () => {
+  test('a rejected view makes the restore incomplete, and a rejected primary key also omits its foreign keys', async () => {
     const dump = await dumpNewDatabase(
       'newer',
       'CREATE TABLE box (id int PRIMARY KEY, next int REFERENCES box); CREATE VIEW seen AS TABLE box',

@@ -19,7 +19,7 @@ jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () =
 }));
 const { withDatabaseServer } = await import('../../../../src/io/postgres/servers/database-server.ts');
 
-test('a drop that cannot remove a subscription leaves no session open', async () => {
+test('dropping a database leaves no session open if its subscription cannot be removed', async () => {
   const source = { url: 'postgres://app@localhost/app' };
   const dropping = withDatabaseServer(source, { environment: {} }, (server) => server.drop('copy'));
   await expect(dropping).rejects.toThrow('must be owner');

@@ -94,7 +94,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
   });
 });
 
-test('without a PostgreSQL the error says what to install', async () => {
+test('if PostgreSQL is not installed, the error says what to install', async () => {
   await expect(startThrowawayPostgres({ tools: '/nonexistent' })).rejects.toMatchObject({
     name: 'NoPostgresTools',
     kind: 'usage',

@@ -83,7 +83,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
     }
   });
 
-  test('a statement without an answer times out', async () => {
+  test('an SQL statement that gets no answer times out', async () => {
     const session = await openSession(parseConnection({ url: server.url('postgres') }), options, 0.001);
     await expect(session.run('SELECT pg_sleep(30)')).rejects.toMatchObject({
       name: 'DatabaseUnavailable',

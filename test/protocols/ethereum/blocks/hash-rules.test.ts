@@ -95,13 +95,13 @@ describe('the hash of a BFT header', () => {
   const seals: Input[] = [zeros(65), zeros(65)];
   const plain = (extra: Input[]) => hashBy(header({ number: 1, extra: RLP.encode(extra) }), 'keccak');
 
-  test('an IBFT 2 hash leaves out the round and the seals', () => {
+  test('an IBFT 2 block hash leaves out the round and the validator signatures', () => {
     const encoded = header({ number: 1, extra: RLP.encode([...kept, bytes('00fedcba'), seals]) });
     expect(rules(encoded)).toEqual(['ibft2', 'qbft', 'keccak']);
     expect(hashBy(encoded)).toBe(plain(kept));
   });
 
-  test('a QBFT hash uses round 0 and no seals', () => {
+  test('a QBFT block hash uses round 0 and no validator signatures', () => {
     const encoded = header({ number: 1, extra: RLP.encode([...kept, bytes('fedcba'), seals]) });
     expect(rules(encoded)).toEqual(['qbft', 'ibft2', 'keccak']);
     expect(hashBy(encoded)).toBe(plain([...kept, Uint8Array.of(), []]));

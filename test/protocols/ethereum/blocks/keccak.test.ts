@@ -40,7 +40,7 @@ describe('Keccak-256', () => {
     );
   });
 
-  test('a returned hash is not overwritten by later calls', () => {
+  test('a returned Keccak hash is not overwritten by later calls', () => {
     const first = keccak(Uint8Array.of(1));
     const copy = Uint8Array.from(first);
     keccak(Uint8Array.of(2));

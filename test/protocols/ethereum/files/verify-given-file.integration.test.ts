@@ -64,7 +64,7 @@ describe('an era archive', () => {
     expect(problems(await verify(name, change(bytes)))).toContain(text);
   });
 
-  test('an archive under another archive’s name is damaged', async () => {
+  test('an era archive under another archive’s name is reported as damaged', async () => {
     expect(problems(await verify('mainnet-00000-00000000.era1', archive('.era1').bytes))).toContain('by its name');
   });
 });
@@ -87,7 +87,7 @@ describe('an archive with a record that era1 and ere do not have', () => {
     await expect(verified).rejects.toThrow(text);
   });
 
-  test('an unknown record type in place of a known one is damage', async () => {
+  test('an unknown record type in place of a known one in an era archive is reported as damage', async () => {
     for (const part of ['.era1', '1a7580dc']) {
       const { name, bytes } = archive(part);
       for (const at of heads(bytes).slice(1)) {

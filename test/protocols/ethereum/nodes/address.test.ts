@@ -51,7 +51,7 @@ describe('the address of a node', () => {
     ['wss://node.example.com', 'not WebSocket'],
     ['ftp://node.example.com', 'begins with http://'],
     ['http://', 'not a valid URL'],
-  ])('%s is recognized, and the error says what to write', (url, problem) => {
+  ])('the invalid node URL %s is recognized, and the error says what to write', (url, problem) => {
     expect(findHttpUrlProblem(url)).toContain(problem);
   });
 });

@@ -91,7 +91,7 @@ describe('reading blocks from a node', () => {
     expect(await read(watched, 5, 4)).toBe(0);
   });
 
-  test('batches grow to at most a hundred blocks', async () => {
+  test('block requests grow to batches of at most a hundred blocks', async () => {
     const long = await buildToyChain(Array.from({ length: 1000 }, () => ({})));
     await using watched = await startObservedNode({ blocks: long.blocks });
     let blocks = 0;
@@ -137,7 +137,7 @@ describe('reading blocks from a node', () => {
     expect(await read(watched)).toBe(COUNT);
   });
 
-  test('batches are rarely tried again if the node always refuses them', async () => {
+  test('batch requests are rarely tried again if the node always refuses them', async () => {
     await using watched = await fixture({ limits: { items: 1, itemsStatus: 500 } });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched).length).toBeLessThan(25);
@@ -159,7 +159,7 @@ describe('reading blocks from a node', () => {
     return { state, node: openChainNode({ ...settings, http, pause: async () => {}, random: () => 0 }) };
   }
 
-  test('at most two requests run at once, however slow the reader is', async () => {
+  test('at most two block requests run at once, however slow the reader is', async () => {
     await using watched = await fixture();
     const { node, state } = seen(watched);
     let blocks = 0;
@@ -176,7 +176,7 @@ describe('reading blocks from a node', () => {
     expect(state.signals.length).toBeLessThan(6);
   });
 
-  test('an abort ends the read with the caller’s reason', async () => {
+  test('aborting a block export rejects with the caller’s reason', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     await read(watched, 0, 0);
     watched.fake.plan('silence', 'silence');

@@ -18,11 +18,14 @@ describeWithRecordings('recorded chains', () => {
     RECORDED_CHAINS.flatMap((chain) =>
       (['geth', 'quorum', 'besu', 'json-only'] satisfies Dialect[]).map((dialect) => ({ ...chain, dialect })),
     ),
-  )('$file comes byte for byte from a node that speaks $dialect', async ({ file, first, last, head, dialect }) => {
-    await using watched = await startObservedNode({ blocks: blocksOf(file), dialect });
-    const got: Uint8Array[] = [];
-    for await (const block of watched.node.streamBlocks(first, last)) got.push(block);
-    expect(Buffer.concat(got).equals(readFileSync(getRecordingPath(file)))).toBe(true);
-    expect(await watched.node.fetchHashes([last])).toEqual([head]);
-  });
+  )(
+    '$file is exported byte for byte from a node that speaks $dialect',
+    async ({ file, first, last, head, dialect }) => {
+      await using watched = await startObservedNode({ blocks: blocksOf(file), dialect });
+      const got: Uint8Array[] = [];
+      for await (const block of watched.node.streamBlocks(first, last)) got.push(block);
+      expect(Buffer.concat(got).equals(readFileSync(getRecordingPath(file)))).toBe(true);
+      expect(await watched.node.fetchHashes([last])).toEqual([head]);
+    },
+  );
 });

@@ -39,6 +39,9 @@ test.each([
   ['quorum', ['--ptm.socket=tm.ipc'], { PRIVATE_CONFIG: 'ignore' }, 'connected'],
   ['besu', ['--privacy-enabled=false'], { PRIVATE_CONFIG: 'tm.ipc' }, 'unset'],
   ['besu', ['--privacy-enabled'], {}, 'connected'],
-] as const)('the Tessera of %s with %j and %j is %s', (client, args, environment, link) => {
-  expect(detectTesseraLinkSetting(client, args, environment)).toBe(link);
-});
+] as const)(
+  'the Tessera link of %s with the arguments %j and the environment %j is detected as %s',
+  (client, args, environment, link) => {
+    expect(detectTesseraLinkSetting(client, args, environment)).toBe(link);
+  },
+);

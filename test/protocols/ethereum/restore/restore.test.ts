@@ -50,7 +50,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('Besu has no init, names its genesis each time, and gets gzip decompressed', () => {
+  test('Besu’s import commands have no init, name the genesis each time, and decompress gzip first', () => {
     expect(steps('besu', [planned(0, 9, 'gzip')])).toEqual([
       'mkdir -p /scratch',
       checked('/vault/chain/c/one-block-0-9.rlp.gz'),
@@ -68,7 +68,7 @@ describe('the commands of a restore by hand', () => {
     expect(CLIENT_COMMANDS.quorum.notInFiles.join()).toMatch(/Tessera.*raft-wal/s);
   });
 
-  test('a file in a bucket is downloaded, checked on disk, and removed', () => {
+  test('the manual restore commands download a file from a bucket, check it on disk, and remove it', () => {
     expect(steps('geth', [planned(0, 9, 'none')], 's3://bucket/prefix').slice(2)).toEqual([
       'aws s3 cp s3://bucket/prefix/chain/c/one-block-0-9.rlp /scratch/one-block-0-9.rlp',
       checked('/scratch/one-block-0-9.rlp'),
@@ -78,7 +78,7 @@ describe('the commands of a restore by hand', () => {
   });
 });
 
-test('files are joined in order up to a size limit, and a larger one is imported alone', () => {
+test('chain files are joined in order up to a size limit, and a larger one is imported alone', () => {
   const files = [4, 5, 20, 3, 3].map((bytes, n) => planned(n, n, 'none', bytes));
   const batches = groupImportBatches(files, 10);
   expect(batches.map(({ files: joined }) => joined.map(({ start }) => start))).toEqual([[0, 1], [2], [3, 4]]);

@@ -38,7 +38,7 @@ describe('the rules that a genesis lacks', () => {
     ['an engine from a transition', { qbft: null, transitions: [{ block: 0, algorithm: 'QBFT' }] }, {}],
     ['Besu’s older name of a fork', { constantinopleFixBlock: 4 }, { petersburgBlock: 4 }],
     ['Besu’s defaults for Clique', { clique: {} }, { clique: { epochLength: 30_000, blockPeriodSeconds: 15 } }],
-  ])('no rule is missing if the node only reports %s', (_, file, live) => {
+  ])('a genesis file lacks no rule if the node only reports %s', (_, file, live) => {
     expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([]);
   });
 

@@ -100,7 +100,7 @@ describe('votes on validators', () => {
     return [...joins, ...leaves, { proposer: c, ...after(without) }] as Partial<SealedBlock>[];
   };
 
-  test.each(PROTOCOLS)('votes change the validators of %s', async (protocol) => {
+  test.each(PROTOCOLS)('votes in block headers change the validators of %s', async (protocol) => {
     const { problems, ranges } = await prove(protocol, changing(protocol !== 'clique'));
     expect(problems).toEqual([]);
     expect(ranges.map(({ from, to, validators }) => [from, to, validators?.length])).toEqual([
@@ -121,7 +121,7 @@ describe('votes on validators', () => {
     },
   );
 
-  test('a header that lists other validators is found, whoever signed it', async () => {
+  test('a header that lists the wrong validators is detected, whoever signed it', async () => {
     const validators = [a, b, e] as Member[];
     expect((await prove('qbft', [{}, { validators }])).problems).toMatchObject([
       {
@@ -254,7 +254,7 @@ describe('consensus settings in the genesis', () => {
     }
   });
 
-  test('one chain may go from IBFT to QBFT', async () => {
+  test('validator signatures verify on a chain that moves from IBFT to QBFT', async () => {
     const blocks = [{}, {}, { protocol: 'qbft' }, { protocol: 'qbft' }] as const;
     const { problems, ranges } = await prove('ibft', blocks, { istanbul: { testQBFTBlock: 3 } });
     expect(problems).toEqual([]);
@@ -306,7 +306,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove([9, 10, 11], 12, { transitions })).toEqual([]);
   });
 
-  test('a transition resets the votes even if it sets the same validators', async () => {
+  test('a genesis transition resets the validator votes even if it sets the same validators', async () => {
     const transitions = { qbft: [{ block: 11, validators: four.map(({ name }) => name) }] };
     expect(await proveMove([9, 10, 11], 99, { transitions })).toEqual([]);
   });

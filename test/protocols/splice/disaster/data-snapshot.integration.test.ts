@@ -94,7 +94,7 @@ describe('a migration dump in an answer', () => {
     ['HTML', '<!doctype html><p>Sign in', 'not JSON'],
     ['two dumps', `{"data_snapshot":{},"data_snapshot":${JSON.stringify(whole)}}`, 'twice'],
     ['nothing', '', 'not JSON'],
-  ])('%s is not a migration dump', async (_, body, why) => {
+  ])('%s is not accepted as a migration dump', async (_, body, why) => {
     await expect(read(Buffer.from(body), 5000)).rejects.toThrow(why);
   });
 });
@@ -172,7 +172,7 @@ describe('splice data-snapshot', () => {
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
-  test('taking and placing a snapshot both warn if it is not of the confirmed time', async () => {
+  test('taking and placing a data snapshot both warn if it is not of the confirmed time', async () => {
     await using validator = await startSpliceValidator();
     const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
     const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
@@ -272,7 +272,7 @@ describe('splice data-snapshot', () => {
       JSON.stringify(buildDataSnapshot({ participant: buildIdentitiesDump('mallory') })),
       'ForeignParticipant',
     ],
-  ])('%s leaves nothing in the vault', async (_, body, name) => {
+  ])('%s during a data snapshot leaves nothing in the vault', async (_, body, name) => {
     await using validator = await startSpliceValidator({ answer: (response) => void response.end(body) });
     const node = nodeAt(validator, { participant: buildParticipantId('alice') });
     const error = await captureRejection(verb.run(node, fixture.ports({ at: AT })));
@@ -309,7 +309,7 @@ describe('splice data-snapshot', () => {
 
   const stored = (): string[] => [...fixture.vault.objects.keys()].filter((key) => key.startsWith('ledgers/'));
 
-  test('a snapshot is removed when it is no longer needed, and no other', async () => {
+  test('removing a data snapshot removes no other', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
     await verb.run(node, fixture.ports({ at: AT }));
@@ -323,7 +323,7 @@ describe('splice data-snapshot', () => {
     expect(again).toMatchObject({ name: 'NoSnapshot', remedy: expect.stringContaining(AT) });
   });
 
-  test('a removal that was interrupted can be repeated', async () => {
+  test('an interrupted removal of a data snapshot can be repeated', async () => {
     await using validator = await startSpliceValidator();
     const node = nodeAt(validator);
     await verb.run(node, fixture.ports({ at: AT }));
@@ -344,7 +344,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual([]);
   });
 
-  test('leftovers of an interrupted run are removed too, but not those of a running one', async () => {
+  test('removing data snapshots also removes an interrupted run’s leftovers, but not a running one’s files', async () => {
     const { records } = fixture.ports();
     for (const day of ['21', '23']) {
       const name = `data-snapshots/validator-1/2026-12-${day}T230000.000Z.dump`;

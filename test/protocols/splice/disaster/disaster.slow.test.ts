@@ -92,7 +92,7 @@ describe('the day on which a validator is lost', () => {
     expect(recovered).toMatchObject({ status: 0, json: { from: read.json['participant'] } });
   });
 
-  test('a snapshot larger than the available memory is stored in the vault', async () => {
+  test('a data snapshot larger than the available memory is stored in the vault', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'd.json']);
     const [before = '', after = ''] = JSON.stringify(
       buildDataSnapshot({ participant: { ...buildIdentitiesDump(), id: String(json['from']) }, acsBytes: 0 }),
@@ -112,7 +112,7 @@ describe('the day on which a validator is lost', () => {
     expect(await finished).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
   });
 
-  test('a snapshot of a past time is stored and placed, and the vault still verifies', async () => {
+  test('a data snapshot of a past time is stored and placed, and the vault still verifies', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
     const at = `${new Date(Date.now() - 3_600_000).toISOString().slice(0, 19)}Z`;
     const answer = buildDataSnapshot({
