@@ -39,7 +39,10 @@ export function formatChainRows(chain: ChainResults | undefined): string[] {
   const members = Object.keys(chain.members.verified).length;
   return [
     formatRow('chain', `blocks 0 to ${head.number} in ${historyFiles} files; a stopped validator was found`),
-    formatRow('', chain.drill === undefined ? 'no restore test: it needs geth' : 'geth executed them: the same state'),
+    formatRow(
+      '',
+      chain.drill === undefined ? 'no restore test: it needs geth' : 'geth imported them, and reached the same state',
+    ),
     formatRow('members', `${members} verified their own copies; one was away, one joined late`),
   ];
 }

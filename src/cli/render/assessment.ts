@@ -18,7 +18,7 @@ export const formatFindings = (findings: readonly HealthFinding[]): string[] =>
   findings.flatMap(({ severity, message, remedy, runbook }) => [
     `${severity.padEnd(7)}  ${message}`,
     ...(remedy === undefined ? [] : [`         → ${remedy}`]),
-    ...(runbook === undefined || remedy?.includes(runbook) === true ? [] : [`         → ${runbook}`]),
+    ...(runbook === undefined || remedy?.includes(runbook) === true ? [] : [`         → Runbook: ${runbook}`]),
   ]);
 
 /** `yes, from validator-1/7; 3 h 5 min would be lost`. */

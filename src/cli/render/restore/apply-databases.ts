@@ -77,7 +77,7 @@ export function renderRestoredDatabases({
       : alreadyRestored),
     ...(isIncomplete ? ['Before you start it, run the SQL below as a superuser, in the database above it.'] : []),
     ...databases.flatMap(({ component, database, keptAs, lost, leftOut }) => [
-      keptAs === null ? `  ${component}: ${database}` : `  ${component}: ${database}; the old one is ${keptAs}`,
+      `  ${component}: restored into database ${database}${keptAs === null ? '' : `; the old one is kept as ${keptAs}`}`,
       ...lost
         .filter((setting) => !leftOut.some(({ what }) => what.endsWith(` setting ${setting}`)))
         .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),

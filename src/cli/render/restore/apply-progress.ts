@@ -8,8 +8,8 @@ import { computeRate, type ShownProgress } from '../progress.ts';
 const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
   checked: 'restored under a temporary name, and matches the backup',
   'found-checked': 'found restored and checked by an earlier attempt',
-  'found-in-place': 'found in place',
-  'in-place': 'in place',
+  'found-in-place': 'already restored',
+  'in-place': 'restored',
 };
 
 /** Shows the progress of a restore, one task for each component. */
