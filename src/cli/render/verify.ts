@@ -67,7 +67,7 @@ function formatSuccess({ mode, secondVault, report: { sets, chains, members, cla
     ...(sets.length === 0 && chains.length > 0 ? [] : [formatCount(sets.length, 'backup')]),
     ...(chains.length === 0 ? [] : [formatCount(chains.length, 'chain')]),
     ...(members.length === 0 ? [] : [formatCount(members.length, 'member')]),
-    ...(secondVault === undefined ? [] : ['the second vault']),
+    ...(secondVault?.status === 'proven' ? ['the second vault'] : []),
   ]);
   if (mode === 'structure') return `Checked only the signatures and file sizes of ${what}.`;
   if (mode === 'without-chain-files') return `Verified ${what}, without chain files.`;
@@ -87,7 +87,7 @@ function formatProblems({ vault, secondVault, report }: VerifyResult): string {
     ...describe(report.sets, 'backup', ({ set }) => set),
     ...describe(report.chains, 'chain', ({ node }) => node),
     ...describe(report.members, 'member', ({ member }) => member),
-    ...(secondVault === undefined || secondVault.status === 'proven' ? [] : ['the second vault']),
+    ...(secondVault?.findings.some(({ level }) => level !== 'note') === true ? ['the second vault'] : []),
   ];
   const what = parts.length === 0 ? `the vault ${vault}` : LIST.format(parts);
   return report.status === 'violated' ? `FAILED: problems in ${what}.` : `UNKNOWN: could not verify ${what}.`;

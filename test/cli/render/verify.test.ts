@@ -1,0 +1,16 @@
+import { expect, test } from '@jest/globals';
+import { formatVerifyResult } from '../../../src/cli/render/verify.ts';
+import type { VerifyResult } from '../../../src/features/verify/verify-backups.ts';
+
+const NOT_READ = { status: 'unknown', findings: [{ level: 'note', code: 'SECOND_VAULT_UNREACHABLE' }] };
+
+test.each([
+  ['proven', { status: 'proven', findings: [] }, 'Verified 1 backup and the second vault (0 B read).'],
+  ['proven', NOT_READ, 'Verified 1 backup (0 B read).'],
+  ['violated', NOT_READ, 'FAILED: problems in 1 of 1 backup (bank/1).'],
+])('the verdict of `verify` names the second vault only if it was read: %#', (status, secondVault, verdict) => {
+  const sets = [{ set: 'bank/1', status, bytes: 0, findings: [] }];
+  const report = { status, sets, chains: [], members: [], findings: [], claimed: [], skipped: [] };
+  const result = { mode: 'bytes', secondVault, compared: [], report } as unknown as VerifyResult;
+  expect(formatVerifyResult(result)[0]).toBe(verdict);
+});
