@@ -76,5 +76,6 @@ export async function fetchLockModes(
   const headFormatFile = new HeadObjectCommand({ ...bucket.at, Key: `${network}/format.json` });
   // If `format.json` is missing, the network has no vault here. Another check reports that.
   const records = (await callS3IgnoringError(bucket, 'NotFound', client.send(headFormatFile)))?.ObjectLockMode;
-  return { byDefault: locks?.ObjectLockConfiguration?.Rule?.DefaultRetention?.Mode, records };
+  const byDefault = locks?.ObjectLockConfiguration?.Rule?.DefaultRetention?.Mode;
+  return { isEnabled: locks !== undefined, byDefault, records };
 }

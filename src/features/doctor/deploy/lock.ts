@@ -1,9 +1,11 @@
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { LockPolicy } from '../../../core/object-lock.ts';
 import type { DeployCheck } from './check.ts';
 
 /** The S3 Object Lock modes of a vault bucket that was retained from an earlier deployment. */
 export interface BucketLocks {
+  /** Whether it has Object Lock, and so versioning. */
+  readonly isEnabled: boolean;
   /** The bucket's default mode, which applies to objects written without a lock of their own. */
   readonly byDefault?: LockPolicy['mode'] | undefined;
   /** The Object Lock mode of the first file that was written to the vault. */
@@ -17,7 +19,7 @@ export type LockInspector = (location: {
   readonly region: string;
 }) => Promise<BucketLocks>;
 
-/** Warns if a retained vault locks files for longer, or more strictly, than the config says. */
+/** Fails if a retained vault cannot lock files. Warns if it locks files for longer, or more strictly, than the config says. */
 export const createRetainedObjectLockCheck = (loadLockInspector: () => Promise<LockInspector>): DeployCheck => ({
   id: 'lock',
   title: 'earlier vault’s Object Lock',
@@ -26,7 +28,11 @@ export const createRetainedObjectLockCheck = (loadLockInspector: () => Promise<L
     if (aws?.retained?.bucket === undefined) return [];
     const { region, account, objectLock } = aws;
     const { bucket } = aws.retained;
-    const { byDefault, records } = await (await loadLockInspector())({ bucket, network, account, region });
+    const { isEnabled, byDefault, records } = await (await loadLockInspector())({ bucket, network, account, region });
+    if (!isEnabled) {
+      const remedy = 'Turn on versioning, then Object Lock (`aws s3api put-object-lock-configuration`).';
+      return [toFailFinding(`${bucket} has no Object Lock, so no deployed step could write`, remedy)];
+    }
     const findings: CheckFinding[] = [];
     if (byDefault !== undefined) {
       const remedy = `Remove the default: \`aws s3api put-object-lock-configuration --bucket ${bucket} --object-lock-configuration ObjectLockEnabled=Enabled\`.`;

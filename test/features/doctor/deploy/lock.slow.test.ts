@@ -49,6 +49,11 @@ nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, me
     return findings.map((finding) => `${finding.level} ${finding.text}`);
   }
 
+  test('a bucket without versioning and Object Lock is refused', async () => {
+    await s3.send(new CreateBucketCommand({ Bucket: 'plain' }));
+    expect(await runCheck('plain')).toEqual(['fail plain has no Object Lock, so no deployed step could write']);
+  });
+
   test('doctor reports compliance-mode Object Lock that the config would end, or that blocks retention', async () => {
     const ObjectLockRetainUntilDate = new Date(Date.now() + 86_400_000);
     await vault('old', { ObjectLockMode: 'COMPLIANCE', ObjectLockRetainUntilDate });
