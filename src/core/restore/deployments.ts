@@ -64,7 +64,10 @@ function buildPauseAndResumeBackupSteps(backups: DeploymentContext['backups']): 
 } {
   if (backups === 'aws') {
     return {
-      stop: { run: '# disable the schedule of this node in EventBridge Scheduler', why: STOP_WHY },
+      stop: {
+        run: '# disable the schedule of this node with the commands in docs/runbooks/schedule-silent.md',
+        why: STOP_WHY,
+      },
       start: [
         {
           run: '# if a database or the node has a new name or address, write it into the config, and run `npx cdk deploy --all`',
