@@ -1,10 +1,13 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
+import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { parse } from 'yaml';
+import { grantOperator } from '../../lib/construct/operator-grants.ts';
 import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
+import { Storage } from '../../lib/storage.ts';
 import { createCertificate } from '../../scripts/emulator/ministack.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
@@ -31,6 +34,7 @@ import { holdStatus } from '../fakes/snapshots/state.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
 import { buildToyChain } from '../support/chain/writer.ts';
+import { runCli } from '../support/cli/cli.ts';
 import { type Deployment, deploy } from '../support/deployment/deployment.ts';
 import { listDenials } from '../support/deployment/policies.ts';
 import { createDeletionHandlers } from '../support/drills/deletions.ts';
@@ -45,6 +49,8 @@ const SECOND = '222222222222';
 const MEMBER = '333333333333';
 const SECRET = `arn:aws:secretsmanager:eu-central-1:${FIRST}:secret:password-AbCdEf`;
 const VPC = '{ id: vpc-0a1b2c3d, subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }';
+/** Each is also the name of a role that has this grant of the construct. */
+const GRANTS = ['read', 'backup', 'restore'] as const;
 const HOUR_MS = 3_600_000;
 const ROUND_MS = 6 * HOUR_MS;
 /** Copies in the second account seem this old, because its retention spares young ones. */
@@ -153,6 +159,9 @@ members: [{ id: bank-a, account: '${MEMBER}' }]
 nodes: ${nodes.yaml}`;
   const app = new App({ outdir: join(folder, 'out') });
   createAllStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', yaml), parse(yaml));
+  const storage = app.node.findAll().find((each) => each instanceof Storage) as Storage;
+  for (const level of GRANTS)
+    grantOperator(new Role(storage, level, { assumedBy: new AccountRootPrincipal(), roleName: level }), storage, level);
   const here = createRds(FIRST, 'eu-central-1');
   const there = createRds(SECOND, 'eu-west-1', COPY_AGE_MS);
   there.state.elsewhere.push(here.state);
@@ -162,6 +171,7 @@ nodes: ${nodes.yaml}`;
     rds: [here, there],
     secrets: { [SECRET]: password },
     members: { 'bank-a-files': MEMBER },
+    enforced: GRANTS,
     deployedAt: new Date(0),
     certificate: nodes.certificate,
     runTask,
@@ -256,4 +266,56 @@ test('a permission that is taken from the template shows as a denial', async () 
   const narrowed = JSON.parse(JSON.stringify(resources).replaceAll('/acme/*.json', '/acme/sets/*.json'));
   const needs = aws.needs.filter((each) => each.role === role && each.resource.endsWith('/agreement.json'));
   expect(await listDenials(narrowed, needs)).toContainEqual(expect.stringMatching(/Watchdog.*agreement\.json$/));
+});
+
+describe('with the construct’s grants and the stack’s name', () => {
+  const before = { ...process.env };
+  afterAll(() => {
+    process.env = before;
+  });
+
+  async function runAs(role: string, command: string) {
+    const { aws } = deployment;
+    Object.assign(process.env, {
+      AWS_ENDPOINT_URL: aws.origin,
+      AWS_REGION: 'eu-central-1',
+      AWS_ACCESS_KEY_ID: role,
+      AWS_SECRET_ACCESS_KEY: 'dummy',
+      AWS_EC2_METADATA_DISABLED: 'true',
+      XDG_STATE_HOME: folder,
+    });
+    const { exit } = await runCli(['--stack', 'Ledgerhold-acme', ...command.split(' ')], { cwd: folder });
+    // No grant reaches the second vault or the nodes' secrets. The commands do without.
+    const denials = aws.denials
+      .splice(0)
+      .filter((each) => !/:::second|GetSecretValue/.test(each) && !each.includes(SECOND));
+    return { exit, denials };
+  }
+
+  const extract = 'restore --node validator --only identities --to identities.json --identity kms';
+
+  // 3: the fake's databases have no positions to compare.
+  test.each([
+    ['read', 'status', 0],
+    ['read', 'list', 0],
+    ['read', 'verify master/2 --no-record', 0],
+    ['backup', 'backup --node validator', 0],
+    ['backup', 'backup --node consortium', 0],
+    ['backup', 'restore test --node validator', 3],
+    ['restore', extract, 0],
+    ['restore', 'restore plan --node validator --identity kms --out plan.json', 0],
+    ['restore', 'restore apply plan.json --fenced --identity kms', 3],
+    ['restore', 'restore apply plan.json --undo --fenced', 0],
+  ])('`%s` allows `%s`', async (role, command, exit) => {
+    expect(await runAs(role, command)).toEqual({ exit, denials: [] });
+  });
+
+  test.each([
+    ['backup', extract.replace('identities.json', 'refused.json'), 'kms:Decrypt'],
+    ['read', 'backup --node consortium', 'states:StartExecution'],
+  ])('`%s` does not allow `%s`', async (role, command, action) => {
+    const { exit, denials } = await runAs(role, command);
+    expect(denials).toContainEqual(expect.stringContaining(action));
+    expect(exit).not.toBe(0);
+  });
 });

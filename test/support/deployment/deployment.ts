@@ -32,6 +32,7 @@ export async function deploy(app: App, options: DeploymentOptions) {
   /** By the path of each function that was invoked: `ok` if a call has succeeded, else its last error. */
   const outcomes = new Map<string, string>();
   const running = new Map<string, Promise<unknown>>();
+  const results = new Map<string, object>();
   const state = { fails: (_step: string) => false, log: '' };
 
   const startWorker = ({ name, file, region, properties }: DeployedFunction): Worker => {
@@ -78,7 +79,10 @@ export async function deploy(app: App, options: DeploymentOptions) {
     const executionId = `${arn.replace(':stateMachine:', ':execution:')}:${name}`;
     const runtime = createLocalWorkflowRuntime({ definition: JSON.parse(text), steps: Object.fromEntries(steps) });
     // `outcomes` tells of failures.
-    const ended = runtime.run(input, { executionId }).catch(() => {});
+    const ended = runtime.run(input, { executionId }).then(
+      (output) => results.set(executionId, { status: 'SUCCEEDED', output: JSON.stringify(output) }),
+      ({ name: error, message: cause }) => results.set(executionId, { status: 'FAILED', error, cause }),
+    );
     running.set(
       executionId,
       ended.finally(() => running.delete(executionId)),
@@ -88,6 +92,11 @@ export async function deploy(app: App, options: DeploymentOptions) {
   const aws = await serveAws(resources, options, {
     start,
     listRunning: (arn) => [...running.keys()].filter((id) => id.includes(`:${arn.split(':').at(-1)}:`)),
+    describe: (executionArn) => ({
+      executionArn,
+      startDate: Date.now() / 1000,
+      ...(results.get(executionArn) ?? { status: 'RUNNING' }),
+    }),
     // Only the reader of restored databases is invoked like this. It gets a closed port instead of RDS's address.
     invoke: (name, input) =>
       invoke(findFunction(name), { ...input, host: '127.0.0.1', port: 9 }).catch(() => ({ errorType: 'NoDatabase' })),

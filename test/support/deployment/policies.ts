@@ -13,10 +13,16 @@ export interface Need {
 /** The policy of a bucket that is not in the app, such as a member's. */
 const OPEN = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:*', Resource: '*' }] };
 
+/** By the resources, and then by the need, because a simulation takes milliseconds. */
+const results = new WeakMap<readonly Resource[], Map<string, string>>();
+
 /** Lists the needs that IAM would deny, by the policies of the roles, buckets and keys in `resources`. */
 export async function listDenials(resources: readonly Resource[], needs: readonly Need[]): Promise<string[]> {
+  const known = results.get(resources) ?? new Map<string, string>();
+  results.set(resources, known);
   const denials: string[] = [];
-  for (const need of new Map(needs.map((each) => [JSON.stringify(each), each])).values()) {
+  for (const [key, need] of new Map(needs.map((each) => [JSON.stringify(each), each]))) {
+    if (known.get(key) === 'Allowed') continue;
     const { action, resource, context } = need;
     const role = resources.find(({ type, name }) => type === 'AWS::IAM::Role' && name === need.role);
     if (role === undefined) throw new Error(`${action} was signed by ${need.role}, which is no role of the app`);
@@ -43,6 +49,7 @@ export async function listDenials(resources: readonly Resource[], needs: readonl
       {},
     );
     if (result.resultType === 'error') throw new Error(`${action} on ${resource}: ${JSON.stringify(result.errors)}`);
+    known.set(key, result.overallResult);
     if (result.overallResult !== 'Allowed') denials.push(`${role.path}: ${action} on ${resource}`);
   }
   return denials;

@@ -28,6 +28,9 @@ const ARNS: Readonly<Record<string, string>> = {
 };
 const REF_IS_ARN = /StateMachine|Secret|TaskDefinition/;
 
+export const getStackId = ({ account, region, name }: Pick<Resource, 'account' | 'region' | 'name'>): string =>
+  `arn:aws:cloudformation:${region}:${account}:stack/${name}/0-1-2-3-4`;
+
 /** Lists the resources of an app whose stacks name their account and Region, and that is not synthesized. */
 export function listResources(app: App): Resource[] {
   const all = app.node.findAll().filter((each) => CfnResource.isCfnResource(each));
@@ -37,7 +40,8 @@ export function listResources(app: App): Resource[] {
     const { Resources } = stack.resolve((resource as unknown as { _toCloudFormation(): object })._toCloudFormation());
     const [[id, { Type: type, Properties: properties = {} }]] = Object.entries(Resources) as [[string, Properties]];
     const { BucketName, RoleName, StateMachineName, Name } = properties;
-    const name = [BucketName, RoleName, StateMachineName, Name].find((each) => typeof each === 'string') ?? `r${index}`;
+    const name =
+      [BucketName, RoleName, StateMachineName, Name].find((each) => typeof each === 'string') ?? `id${index}`;
     const form = ARNS[type] ?? 'other:REGION:ACCOUNT:NAME';
     const arn = `arn:aws:${form.replace('REGION', region).replace('ACCOUNT', account).replace('NAME', name)}`;
     return { id, stack, type, path: resource.node.path, account, region, name, arn, properties };
@@ -52,7 +56,7 @@ export function listResources(app: App): Resource[] {
     const pseudo: Properties = {
       'AWS::AccountId': resource.account,
       'AWS::Region': resource.region,
-      'AWS::StackId': 'stack/name/0-1-2-3-4',
+      'AWS::StackId': getStackId({ ...resource, name: stack.stackName }),
       'AWS::StackName': stack.stackName,
       'AWS::Partition': 'aws',
       'AWS::URLSuffix': 'amazonaws.com',

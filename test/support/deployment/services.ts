@@ -6,9 +6,9 @@ import { createFakeKms } from '../../fakes/aws/kms.ts';
 import type { FakeRds } from '../../fakes/snapshots/rds.ts';
 import { decode, encode, respond } from '../../fakes/snapshots/wire.ts';
 import { readRequestBody, serve } from '../loopback.ts';
-import type { Need } from './policies.ts';
+import { listDenials, type Need } from './policies.ts';
 import { listRdsNeeds } from './rds.ts';
-import type { Properties, Resource } from './resources.ts';
+import { getStackId, type Properties, type Resource } from './resources.ts';
 import { createBuckets } from './s3.ts';
 
 /** What the services need from the rest of the test. */
@@ -19,6 +19,8 @@ export interface ServiceHooks {
   readonly secrets: Readonly<Record<string, string>>;
   /** Accounts by the names of members' buckets. */
   readonly members: Readonly<Record<string, string>>;
+  /** Roles whose requests are refused if IAM would deny them. Those of others are only recorded, which is faster. */
+  readonly enforced: readonly string[];
   /** When the roles were created. */
   readonly deployedAt: Date;
   /** Does the work of a dump task. */
@@ -28,16 +30,21 @@ export interface ServiceHooks {
 export interface Compute {
   start(stateMachineArn: string, input: object, name: string): string;
   listRunning(stateMachineArn: string): string[];
+  describe(executionArn: string): object;
   invoke(name: string, input: Properties): Promise<unknown>;
 }
 
+const JSON_DENIAL = '{"__type":"AccessDeniedException"}';
+const XML_DENIAL = '<Error><Code>AccessDenied</Code></Error>';
+
 /**
- * Serves AWS on loopback, allows everything, and records the permissions that each request needs. The access key of a
- * request is the name of its role.
+ * Serves AWS on loopback, and records the permissions that each request needs. The access key of a request is the name
+ * of its role.
  */
 export async function serveAws(resources: readonly Resource[], hooks: ServiceHooks, compute: Compute) {
   const needs: Need[] = [];
   const faults: unknown[] = [];
+  const denials: string[] = [];
   const buckets = createBuckets(resources, hooks.members);
   const operations = createJsonOperations(resources, hooks, compute);
 
@@ -46,8 +53,20 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       /Credential=([^/]+)\/\d+\/[^/]+\/(\w+)/.exec(request.headers.authorization ?? '') ?? [];
     const record = (...more: Omit<Need, 'role'>[]) =>
       role === 'test' || needs.push(...more.map((need) => ({ role, ...need })));
+    const refuses = async (...more: Omit<Need, 'role'>[]) => {
+      if (!hooks.enforced.includes(role)) return false;
+      const denied = await listDenials(
+        resources,
+        more.map((need) => ({ role, ...need })),
+      );
+      denials.push(...denied);
+      const isJson = 'x-amz-target' in request.headers;
+      if (denied.length > 0) response.writeHead(403).end(isJson ? JSON_DENIAL : XML_DENIAL);
+      return denied.length > 0;
+    };
     if (service === 's3') {
       const s3Request = await readRequest(request);
+      if (await refuses(...buckets.listNeeds(s3Request))) return undefined;
       const s3Response = buckets.answer(s3Request);
       // The check of a member's bucket tries what that bucket must refuse.
       if (s3Response.status !== 403 || !(s3Request.bucket in hooks.members)) record(...buckets.listNeeds(s3Request));
@@ -69,6 +88,7 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       const handle = operations[action];
       if (handle === undefined) throw new Error(`${action} has no fake`);
       const { on, context, ...output } = await handle(JSON.parse(body));
+      if (await refuses({ action, resource: on, context })) return undefined;
       record({ action, resource: on, context });
       return response.end(JSON.stringify(output));
     }
@@ -81,12 +101,24 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       const Credentials = { AccessKeyId, SecretAccessKey: 'dummy', SessionToken: 'dummy', Expiration };
       return response.end(encode(action, { Credentials }));
     }
+    if (action === 'DescribeStacks') {
+      const schedule = resources.find(({ path }) => path.endsWith('/Config/Schedule')) as Resource;
+      const stackId = getStackId({ ...schedule, name: params['StackName'] });
+      if (await refuses({ action: 'cloudformation:DescribeStacks', resource: stackId })) return undefined;
+      const config = JSON.stringify(JSON.parse(schedule.properties['Target'].Input).config);
+      const output = `<OutputKey>LedgerholdConfig</OutputKey><OutputValue>${config}</OutputValue>`;
+      const stack = `<StackId>${stackId}</StackId><Outputs><member>${output}</member></Outputs>`;
+      return response.end(
+        `<R><DescribeStacksResult><Stacks><member>${stack}</member></Stacks></DescribeStacksResult></R>`,
+      );
+    }
     if (action === 'GetRole') {
       record({ action: 'iam:GetRole', resource: `arn:aws:iam::${account}:role/${params['RoleName']}` });
       return response.end(encode(action, { Role: { CreateDate: hooks.deployedAt } }));
     }
     const rds = hooks.rds.find(({ state }) => state.account === account);
     if (service !== 'rds' || rds === undefined) throw new Error(`${service}:${action} has no fake`);
+    if (await refuses(...listRdsNeeds(rds, action, params))) return undefined;
     record(...listRdsNeeds(rds, action, params));
     const { status, text } = await respond(rds.call, body);
     return response.writeHead(status).end(text);
@@ -97,7 +129,7 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       response.writeHead(400).end();
     }),
   );
-  return Object.assign(server, { needs, faults, buckets });
+  return Object.assign(server, { needs, denials, faults, buckets });
 }
 
 /** Each returns its output, with `on`, the resource of its permission, and that permission's `context`. */
@@ -152,7 +184,8 @@ function createJsonOperations(
       on,
       executions: compute.listRunning(on).map((executionArn) => ({ executionArn })),
     }),
-    'states:DescribeExecution': ({ executionArn: on }) => ({ on, status: 'RUNNING', startDate: Date.now() / 1000 }),
+    'states:DescribeExecution': ({ executionArn: on }) => ({ on, ...compute.describe(on) }),
+    'states:GetExecutionHistory': ({ executionArn: on }) => ({ on, events: [] }),
     'ecs:RunTask': async ({ cluster, taskDefinition: on, overrides }) => {
       const variables: Properties[] = overrides.containerOverrides[0].environment;
       await runTask(Object.fromEntries(variables.map(({ name, value }) => [name, value])));
