@@ -8,9 +8,11 @@ import type { Config } from '../src/config/schema.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
 import { getAlarmListeners } from './alarms/topics.ts';
 import { getAwsTarget } from './aws-target.ts';
+import type { ChainBackupProps } from './chain/backup.ts';
+import { listChainNodes } from './chain/nodes.ts';
 import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
 import type { GroupBackupProps } from './group-backup.ts';
-import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
+import { hasMembersWithAwsAccount } from './members/list.ts';
 import { listUsableRecipients } from './recipients.ts';
 import { listMissingAwsSectionWarnings, listSnapshotQuotaRemarks, toRemark } from './remarks.ts';
 import { getSecondVaultLocation } from './second-vault-location.ts';
@@ -78,6 +80,14 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   });
   if (first === undefined) throw new RangeError('a network has at least one group of nodes, be it empty');
   return [first, ...others];
+}
+
+/** Builds the props for each chain of a config. Throws `RpcOutOfReach`. */
+export function buildChainProps(config: Config): Omit<ChainBackupProps, 'storage' | 'watch'>[] {
+  const { network, timeZone } = config;
+  const shared = { network, timeZone, members: hasMembersWithAwsAccount(config), aws: getAwsTarget(config) };
+  const groups = groupNodesIntoStacks(config).length;
+  return listChainNodes(config).map((chain, n) => ({ ...shared, chain, group: groups + 1 + n }));
 }
 
 const getLockPolicy = ({ aws }: Config): LockPolicy | undefined =>

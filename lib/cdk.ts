@@ -4,21 +4,19 @@
  */
 import type { App, Stack } from 'aws-cdk-lib';
 import { listRequiredParts } from './app/own-app.ts';
-import { getAwsTarget } from './aws-target.ts';
-import { buildBackupProps, type GroupProps } from './backup-props.ts';
+import { buildBackupProps, buildChainProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
-import { listChainNodes } from './chain/nodes.ts';
 import { Ledgerhold as NetworkBackup } from './construct/ledgerhold.ts';
 import { createSecondVaultStack, type SecondVaultStack } from './copies/second-vault-stack.ts';
 import { buildDrillsProps, type DrillsProps } from './drills/drills.ts';
 import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
-import { hasMembersWithAwsAccount } from './members/delivery-stack.ts';
-import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from './members/list.ts';
+import { buildDeliveryProps, buildMemberApiProps } from './members/list.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 import { buildReportsProps, type ReportsProps } from './reports/reports.ts';
 import { createAllStacks } from './stacks/all-stacks.ts';
+import { listUnusedKeyRemarks } from './stacks/unused-keys.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
 export type { VpcPlacement as VpcPlace } from '../src/config/nodes.ts';
@@ -51,9 +49,10 @@ export type ChainBackup = BackupOfChain;
  * of the first backup to the others. Throws `ConfigInvalid` with all problems.
  */
 export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] =>
-  withConfigFile(file, (config) => {
+  withConfigFile(file, (config, document) => {
     const [first, ...others] = buildBackupProps(config);
-    return [{ ...first, requiredParts: listRequiredParts(config) }, ...others];
+    const remarks = [...(first.remarks ?? []), ...listUnusedKeyRemarks(config)];
+    return [{ ...first, remarks, document, requiredParts: listRequiredParts(config) }, ...others];
   });
 
 /**
@@ -69,35 +68,15 @@ export const createSecondStack = (app: App, file: string): SecondVaultStack | un
 
 /** The props for drills. Undefined if the config has none. Add `storage` and `watch`. Throws like `backupsOf`. */
 export const drillsOf = (file: string): Omit<DrillsProps, 'storage' | 'watch'> | undefined =>
-  withConfigFile(file, (config) => {
-    const props = buildDrillsProps(config);
-    return props && { ...props, aws: getAwsTarget(config) };
-  });
+  withConfigFile(file, buildDrillsProps);
 
 /** The props of a config's chains. Add `storage` and `watch` of the first backup. Throws like `backupsOf`. */
 export const chainsOf = (file: string): readonly Omit<ChainBackupProps, 'storage' | 'watch'>[] =>
-  withConfigFile(file, (config) => {
-    const { network, timeZone } = config;
-    const groups = buildBackupProps(config).length;
-    const members = hasMembersWithAwsAccount(config);
-    const aws = getAwsTarget(config);
-    return listChainNodes(config).map((chain, n) => ({
-      network,
-      timeZone,
-      chain,
-      group: groups + 1 + n,
-      members,
-      aws,
-    }));
-  });
+  withConfigFile(file, buildChainProps);
 
 /** The props for deliveries to a config's members. Undefined if no member has an account. Throws like `backupsOf`. */
 export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off' | 'aws'> | undefined =>
-  withConfigFile(file, (config) =>
-    hasMembersWithAwsAccount(config)
-      ? { accounts: getMemberAccounts(config), off: listDisabledMembers(config), aws: getAwsTarget(config) }
-      : undefined,
-  );
+  withConfigFile(file, buildDeliveryProps);
 
 /**
  * The props for the API of members. Undefined if no member has an account, or if `aws` is missing. Throws like

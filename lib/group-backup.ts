@@ -3,6 +3,8 @@ import type { Construct } from 'constructs';
 import { markPartAdded, type RequiredPart, warnOfMissingParts } from './app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from './aws-target.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
+import type { Settings } from './props.ts';
+import { PublishedConfig } from './published-config.ts';
 import { addRemarks, type Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
 
@@ -13,6 +15,8 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly aws?: AwsTarget | undefined;
   /** The other constructs that the config needs. `cdk` warns of each that the app lacks. Default: none. */
   readonly requiredParts?: readonly RequiredPart[];
+  /** The config as it was written, which is published for `--stack` and stored in the vault. Default: none. */
+  readonly document?: Settings | undefined;
 }
 
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
@@ -27,6 +31,8 @@ export class GroupBackup extends LedgerBackup {
     if (props.vpc !== undefined)
       addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));
     if (props.storage === undefined) this.#addConfigOutputs();
+    const { document, earlierKeys, recipients } = props;
+    if (document !== undefined) new PublishedConfig(this, 'Config', this, { document, earlierKeys, recipients });
   }
 
   /** Adds stack outputs with the `ledgerhold.yaml` values that the CLI needs, ready to paste. */

@@ -1,22 +1,22 @@
 import { Annotations, Duration, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { storeDeployedConfig } from '../lambdas/store-config/contract.ts';
-import type { Config } from '../src/config/schema.ts';
 import { parseWithSourceMap } from '../src/config/source-map.ts';
 import { removeSecrets } from '../src/config/without-secrets.ts';
 import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
+import { Alarms } from './alarms/alarms.ts';
 import { addStackOutput } from './aws-target.ts';
-import { loadEarlierKeyFingerprints } from './earlier-keys.ts';
-import { listUsableRecipients } from './recipients.ts';
+import type { Settings } from './props.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
+import type { LedgerBackup } from './sets/ledger-backup.ts';
 import { StepLambda } from './step-lambda.ts';
 import type { Storage } from './storage.ts';
 
 export interface PublishedConfigProps {
-  readonly storage: Storage;
-  readonly config: Config;
   /** The config as it was written. Its strings may be tokens. */
-  readonly document: Readonly<Record<string, unknown>>;
+  readonly document: Settings;
+  readonly earlierKeys: readonly string[] | undefined;
+  readonly recipients: readonly string[] | undefined;
 }
 
 /** The template has the config twice, and may have 1 MB. */
@@ -24,10 +24,9 @@ const MAX_CHARACTERS = 100_000;
 
 /** The config with the deployment's vault and keys: as a stack output for `--stack`, and signed in the vault. */
 export class PublishedConfig extends Construct {
-  constructor(scope: Construct, id: string, props: PublishedConfigProps) {
+  constructor(scope: Construct, id: string, { storage, watch }: LedgerBackup, props: PublishedConfigProps) {
     super(scope, id);
-    const { storage } = props;
-    const { text, omitted } = removeSecrets(JSON.stringify(addDeployedValues(props)));
+    const { text, omitted } = removeSecrets(JSON.stringify(addDeployedValues(storage, props)));
     if (text.length > MAX_CHARACTERS) {
       const warning = 'the config is too large to publish, so `--stack` does not work: keep a copy outside the account';
       Annotations.of(this).addWarningV2('ledgerhold:config-too-large', warning);
@@ -50,18 +49,17 @@ export class PublishedConfig extends Construct {
       because: 'The schedule has the config stored.',
       input: stack.toJsonString({ config, omitted }),
     });
+    new Alarms(this, 'Alarms', { network: storage.network, topics: watch.topics, nodes: [], storeConfig: lambda });
   }
 }
 
-function addDeployedValues({ storage, config, document }: PublishedConfigProps): object {
+function addDeployedValues(storage: Storage, { document, earlierKeys, recipients }: PublishedConfigProps): object {
   const { account, region } = Stack.of(storage);
-  const { fingerprints } = loadEarlierKeyFingerprints(config);
-  const { recipients } = listUsableRecipients(config);
   return {
     ...document,
     aws: { ...(document['aws'] as object | undefined), account, region },
     vault: { s3: { bucket: storage.bucket.bucketName, prefix: storage.network, region } },
-    signing: { kms: storage.signingKey.keyArn, ...(fingerprints.length > 0 && { earlier: fingerprints }) },
+    signing: { kms: storage.signingKey.keyArn, ...(earlierKeys && { earlier: earlierKeys }) },
     encryption: recipients === undefined ? { kms: storage.envelopeKey.keyArn } : { recipients },
   };
 }

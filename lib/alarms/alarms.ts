@@ -36,6 +36,8 @@ export interface AlarmsProps {
   readonly workflow?: { readonly stateMachine: IStateMachine; readonly failRun: IFunction };
   /** The retention step, which fails if something cannot be removed. */
   readonly retain?: IFunction;
+  /** The step that stores the config in the vault. */
+  readonly storeConfig?: IFunction;
   /** The retention workflow. */
   readonly retention?: IStateMachine;
   /** The queue of starts that EventBridge could not deliver. */
@@ -162,9 +164,10 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
 function findMetricDimensionValue(
   subjectKind: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,
-  { workflow, retain, retention, deadLetters, secondVault, drills }: AlarmsProps,
+  { workflow, retain, storeConfig, retention, deadLetters, secondVault, drills }: AlarmsProps,
 ): string | undefined {
   if (of === 'QueueName') return deadLetters?.queueName;
+  if (subjectKind === 'config') return storeConfig?.functionName;
   if (of === 'FunctionName') return (subjectKind === 'workflow' ? workflow?.failRun : retain)?.functionName;
   if (subjectKind === 'workflow') return workflow?.stateMachine.stateMachineArn;
   if (subjectKind === 'drills') return drills?.stateMachine.stateMachineArn;

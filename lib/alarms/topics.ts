@@ -1,8 +1,8 @@
-import { Stack } from 'aws-cdk-lib';
+import { Stack, Token } from 'aws-cdk-lib';
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions';
 import { ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
-import { Topic } from 'aws-cdk-lib/aws-sns';
+import { SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
@@ -54,7 +54,8 @@ export class AlarmTopics extends Construct {
     masterKey?.grantEncryptDecrypt(alarms);
     for (const topic of [this.all, this.pages]) topic.grantPublish(alarms);
     for (const email of emails) this.all.addSubscription(new EmailSubscription(email));
-    if (pager !== undefined) this.pages.addSubscription(new UrlSubscription(pager));
+    const how = Token.isUnresolved(pager) ? { protocol: SubscriptionProtocol.HTTPS } : {};
+    if (pager !== undefined) this.pages.addSubscription(new UrlSubscription(pager, how));
   }
 
   get tell(): SnsAction {

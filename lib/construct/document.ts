@@ -1,5 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
-import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
+import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { ChainProps, ComponentProps, Database, LedgerholdProps, NodeProps, Settings } from '../props.ts';
@@ -35,6 +35,10 @@ export function toConfigDocument(
   const found = { secrets: new Set<ISecret>(), databases: new Set<Database>() };
   const toComponent = (given: Database | ComponentProps) => {
     const { database, ...rest } = isPlainObject(given) ? (given as ComponentProps) : { database: given };
+    if (database instanceof SecretTargetAttachment) {
+      const remedy = 'Give the database itself, or a secret whose text is a `postgres://` address.';
+      throw new PropsInvalid(`${database.node.path} is the JSON secret of a database`, remedy);
+    }
     if (!isDatabase(database)) return { ...rest, postgres: { url: database } };
     found.databases.add(database);
     return 'clusterIdentifier' in database

@@ -1,4 +1,4 @@
-import { type App, CfnResource, Duration, Stack, Stage, Token } from 'aws-cdk-lib';
+import { Annotations, type App, CfnResource, Duration, Stack, Stage, Token } from 'aws-cdk-lib';
 import { type IMetric, MathExpression, Metric, type MetricOptions } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Connections, IConnectable } from 'aws-cdk-lib/aws-ec2';
 import type { Grant, IGrantable } from 'aws-cdk-lib/aws-iam';
@@ -10,33 +10,27 @@ import { getBackupNodes } from '../../src/config/backup-nodes.ts';
 import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
-import { buildBackupProps } from '../backup-props.ts';
-import { ChainBackup } from '../chain/backup.ts';
-import { listChainNodes } from '../chain/nodes.ts';
+import { getStackName } from '../../src/core/deployed-names.ts';
 import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
-import { buildDrillsProps, Drills } from '../drills/drills.ts';
-import { GroupBackup } from '../group-backup.ts';
-import { MemberApi } from '../members/api.ts';
-import { Delivery } from '../members/delivery.ts';
-import { hasMembersWithAwsAccount } from '../members/delivery-stack.ts';
-import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from '../members/list.ts';
+import type { GroupBackup } from '../group-backup.ts';
 import type { LedgerholdProps, ResourceProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import { PublishedConfig } from '../published-config.ts';
 import { withConfigFile } from '../read-config.ts';
-import { buildReportsProps, Reports } from '../reports/reports.ts';
+import { addRemarks } from '../remarks.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
+import { createParts } from '../stacks/parts.ts';
+import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
 import { NodeNetworks } from './node-networks.ts';
 import { grantOperator } from './operator-grants.ts';
 import {
   allowDecryptingSecret,
-  assertResourceKinds,
   assertSameEnvironment,
-  assertUsableStorage,
+  assertUsableResources,
+  explainExpiringRules,
   shareDatabaseKey,
 } from './own-resources.ts';
-import { parseDocumentWithTokens, type TokenConfig } from './tokens.ts';
+import { parseDocumentWithTokens } from './tokens.ts';
 
 /** CloudFormation's limit for a stack. */
 const MAX_RESOURCES = 500;
@@ -75,7 +69,7 @@ export class Ledgerhold extends Construct implements IConnectable {
   constructor(scope: Construct, id: string, props: LedgerholdProps) {
     super(scope, id);
     const stack = Stack.of(this);
-    const stacks = readNodeStacks(stack, props);
+    const stacks = readNodeStacks(stack, props?.nodes);
     const networks = new NodeNetworks(this, 'Networks');
     const { document, secrets, databases } = toConfigDocument(props, (node) => {
       const vpc = networks.place(node);
@@ -83,25 +77,33 @@ export class Ledgerhold extends Construct implements IConnectable {
       return { ...(vpc && { vpc }), ...(other && { stackGroup: other.node.addr.slice(0, 40) }) };
     });
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
-    assertResourceKinds(props);
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases];
+    assertUsableResources(props, databases);
     for (const each of [...given, ...stacks.values()]) if (each !== undefined) assertSameEnvironment(this, each);
-    assertUsableStorage(props);
     const file = (props as { [FILE]?: string })[FILE] ?? 'ledgerhold.yaml';
-    const parsed = parseDocumentWithTokens(file, merge(getEnvironment(stack, document), document));
+    const parsed = parseDocumentWithTokens(this, file, merge(getEnvironment(stack, document), document));
+    const { network } = parsed.config;
+    if (stack.node.findAll().some((each) => each !== this && #config in each && each.#config.network === network))
+      throw new PropsInvalid(
+        `${stack.stackName} has the network ${network} twice`,
+        'Give one construct all its nodes.',
+      );
     this.#config = parsed.config;
-    const getScope = (node = '') => stacks.get(node) ?? this;
-    this.#main = createParts(getScope, parsed, props);
-    const { storage, watch } = this.#main;
-    for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);
-    const second = getSecondVaultLocation(parsed.config);
-    if (second !== undefined) for (const database of databases) shareDatabaseKey(database, storage, second);
-    this.secondVaultStack = createSecondVaultStack(Stage.of(this) as App, parsed.config);
-    new PublishedConfig(this, 'Config', {
-      storage,
-      config: parsed.config,
+    const { config, listRemarks } = trackUsedKeys(parsed.config);
+    this.#main = createParts(config, {
+      place: ({ kind, id, node }) =>
+        node === undefined ? [this, id] : [stacks.get(node) ?? this, getStackName(network, kind)],
+      restoreTokens: parsed.restoreTokens,
+      own: props,
       document: pinGroups(document, parsed.config),
     });
+    const { storage, watch } = this.#main;
+    for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);
+    const second = getSecondVaultLocation(config);
+    if (second !== undefined) for (const database of databases) shareDatabaseKey(database, storage, second);
+    this.secondVaultStack = createSecondVaultStack(Stage.of(this) as App, config);
+    if (this.secondVaultStack !== undefined) warnIfNobodyIsNotified(this.secondVaultStack, config);
+    addRemarks(this, listRemarks());
     this.bucket = storage.bucket as IBucket;
     this.encryptionKey = storage.envelopeKey;
     this.signingKey = storage.signingKey;
@@ -109,9 +111,10 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagerTopic = watch.topics.pages as ITopic;
     this.connections = networks.connections;
     this.node.addValidation({ validate: () => [stack, ...new Set(stacks.values())].flatMap(explainTooManyResources) });
+    this.node.addValidation({ validate: () => explainExpiringRules(bucket, network) });
   }
 
-  /** Allows `status`, `list`, `verify` and the console, but no decryption. */
+  /** Allows `status`, `list`, `verify` and the console, but no decryption. No grant reaches the second vault. */
   grantRead(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#main.storage, 'read');
   }
@@ -121,7 +124,10 @@ export class Ledgerhold extends Construct implements IConnectable {
     return grantOperator(grantee, this.#main.storage, 'backup');
   }
 
-  /** Like `grantBackup`, and allows decrypting backups, signing records, and creating and modifying RDS databases. */
+  /**
+   * Like `grantBackup`, and allows decrypting backups, signing records, and creating and modifying RDS databases.
+   * Pausing a schedule and deploying need other rights.
+   */
   grantRestore(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#main.storage, 'restore');
   }
@@ -160,7 +166,7 @@ export class Ledgerhold extends Construct implements IConnectable {
 }
 
 /** The stacks of the nodes that are placed into another one, by node. Throws `PropsInvalid`. */
-function readNodeStacks(own: Stack, { nodes }: LedgerholdProps): ReadonlyMap<string, Stack> {
+function readNodeStacks(own: Stack, nodes: LedgerholdProps['nodes']): ReadonlyMap<string, Stack> {
   if (!Array.isArray(nodes as unknown)) throw new PropsInvalid('`nodes` is missing', 'List the nodes to back up.');
   const notNode = nodes.findIndex((node) => !isPlainObject(node));
   if (notNode >= 0)
@@ -175,11 +181,12 @@ function readNodeStacks(own: Stack, { nodes }: LedgerholdProps): ReadonlyMap<str
   return stacks;
 }
 
-/** The config's `aws`. Only a second vault depends on its values, so any will do for a stack without `env`. */
-function getEnvironment({ account, region, stackName }: Stack, { secondVault }: Settings): Settings {
+/** The config's `aws`. Little depends on its values, so any will do for a stack without `env`. */
+function getEnvironment({ account, region, stackName }: Stack, { secondVault, aws }: Settings): Settings {
   if (!Token.isUnresolved(account) && !Token.isUnresolved(region)) return { aws: { account, region } };
-  if (secondVault !== undefined)
-    throw new PropsInvalid(`a second vault must know the account and Region of ${stackName}`, 'Give the stack `env`.');
+  const needing = secondVault ? 'a second vault' : Object(aws).regionInNames && '`regionInNames`';
+  if (needing)
+    throw new PropsInvalid(`${needing} must know the account and Region of ${stackName}`, 'Give the stack `env`.');
   return {
     aws: {
       account: Token.isUnresolved(account) ? '000000000000' : account,
@@ -188,33 +195,12 @@ function getEnvironment({ account, region, stackName }: Stack, { secondVault }: 
   };
 }
 
-/** Creates what `createStacks` puts into stacks of its own. Returns the first group, which has the vault. */
-function createParts(getScope: (node?: string) => Construct, parsed: TokenConfig, own: ResourceProps): GroupBackup {
-  const { config } = parsed;
-  const { network, timeZone } = config;
-  const scope = getScope();
-  const [first, ...others] = parsed.restoreTokens(buildBackupProps(config));
-  // Whoever gives a topic has subscribed to it elsewhere.
-  const hasTopic = (own.alarmTopic ?? own.pagerTopic) !== undefined;
-  const remarks = (first.remarks ?? []).filter(({ id }) => !hasTopic || id !== 'ledgerhold:notifies-nobody');
-  const main = new GroupBackup(scope, 'LedgerBackup', { ...first, remarks, own });
-  const shared = { storage: main.storage, watch: main.watch };
-  for (const props of others)
-    new GroupBackup(getScope(props.nodes?.[0]?.run.node), `${network}-Group${props.group}`, { ...props, ...shared });
-  const members = hasMembersWithAwsAccount(config);
-  for (const [n, chain] of parsed.restoreTokens(listChainNodes(config)).entries()) {
-    const props = { network, timeZone, chain, members, group: others.length + 2 + n };
-    new ChainBackup(getScope(chain.node), `${network}-Chain-${chain.node}`, { ...props, ...shared });
-  }
-  const accounts = getMemberAccounts(config);
-  if (members) new Delivery(scope, 'Delivery', { ...shared, accounts, off: listDisabledMembers(config) });
-  const api = buildMemberApiProps(config);
-  if (api !== undefined) new MemberApi(scope, 'MemberApi', { ...api, ...shared });
-  const drills = buildDrillsProps(config);
-  if (drills !== undefined) new Drills(scope, 'Drills', { ...drills, ...shared });
-  const reports = buildReportsProps(config);
-  if (reports !== undefined) new Reports(scope, 'Reports', { ...reports, ...shared });
-  return main;
+/** Neither the app's topics nor its tokens reach the second account. */
+function warnIfNobodyIsNotified(second: Stack, { notify: { emails = [], pager } = {} }: Config): void {
+  if ([...emails, pager].some((each) => each !== undefined && !Token.isUnresolved(each))) return;
+  const text =
+    'the second account notifies nobody if copies stop: set `settings: { notify: { emails: [ADDRESS] } }`, or subscribe to its output AlarmTopic';
+  Annotations.of(second).addWarningV2('ledgerhold:notifies-nobody', text);
 }
 
 /** The CLI finds a node's state machine by its group, and real values may be shorter than their stand-ins. */

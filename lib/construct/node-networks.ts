@@ -29,12 +29,15 @@ export class NodeNetworks extends Construct {
     this.connections.addSecurityGroup(...groups);
     for (const target of connectsTo ?? [])
       new Connections({ securityGroups: groups }).allowToDefaultPort(target, `Ledgerhold backs up ${name}`);
-    const { subnetIds, hasPublic } = vpc.selectSubnets(vpcSubnets);
+    const { subnetIds, hasPublic, isPendingLookup } = vpc.selectSubnets(vpcSubnets);
+    const groupIds = groups.map((group) => group.securityGroupId);
+    // `Vpc.fromLookup` has dummy ids until `cdk` has looked them up, for which this synthesis must succeed.
+    if (isPendingLookup) return { id: 'vpc-00000000', subnets: ['subnet-00000000'], securityGroups: groupIds };
     if (hasPublic) {
       const remedy = 'Choose private subnets with `vpcSubnets`, which reach AWS by a NAT gateway or by endpoints.';
       throw new PropsInvalid(`${name} would run in public subnets, where a Lambda reaches nothing outside`, remedy);
     }
-    return { id: vpc.vpcId, subnets: subnetIds, securityGroups: groups.map((group) => group.securityGroupId) };
+    return { id: vpc.vpcId, subnets: subnetIds, securityGroups: groupIds };
   }
 
   #getGroup(vpc: IVpc): SecurityGroup {

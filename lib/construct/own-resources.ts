@@ -1,7 +1,7 @@
 import { Annotations, type IResource, Reference, Stack, Token, Tokenization } from 'aws-cdk-lib';
 import { AccountPrincipal, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import { CfnKey, Key } from 'aws-cdk-lib/aws-kms';
-import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
+import { CfnDBCluster, CfnDBInstance, DatabaseInstanceReadReplica } from 'aws-cdk-lib/aws-rds';
 import { CfnBucket, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
@@ -34,8 +34,23 @@ const KINDS = [
   ['pagerTopic', 'topicArn', 'sns.ITopic'],
 ] as const;
 
-/** An app in JavaScript may give a name, an ARN or another construct. Throws `PropsInvalid`. */
-export function assertResourceKinds(props: ResourceProps): void {
+/** Refuses what cannot work. Of an imported resource, only `doctor` can tell. Throws `PropsInvalid`. */
+export function assertUsableResources(props: ResourceProps, databases: Iterable<Database>): void {
+  assertResourceKinds(props);
+  assertUsableKeys(props);
+  if (props.bucket !== undefined) assertUsableBucket(props.bucket);
+  for (const topic of [props.alarmTopic, props.pagerTopic]) {
+    if (topic?.fifo !== true && !topic?.masterKey?.keyId.startsWith('alias/aws/')) continue;
+    const remedy = 'Give a standard topic, with a key of your own or without one.';
+    throw new PropsInvalid(`CloudWatch cannot publish to ${topic?.node.path}`, remedy);
+  }
+  for (const database of databases)
+    if (database instanceof DatabaseInstanceReadReplica)
+      throw new PropsInvalid(`${database.node.path} is a replica, which may lag`, 'Give its source.');
+}
+
+/** An app in JavaScript may give a name, an ARN or another construct. */
+function assertResourceKinds(props: ResourceProps): void {
   for (const [name, field, kind] of KINDS) {
     if (props[name] === undefined || field in Object(props[name])) continue;
     throw new PropsInvalid(
@@ -45,9 +60,10 @@ export function assertResourceKinds(props: ResourceProps): void {
   }
 }
 
-/** Refuses a bucket or key that cannot work. Of an imported one, only `doctor` can tell. Throws `PropsInvalid`. */
-export function assertUsableStorage({ bucket, encryptionKey, signingKey }: ResourceProps): void {
-  if (bucket !== undefined) assertUsableBucket(bucket);
+function assertUsableKeys({ bucket, encryptionKey, signingKey }: ResourceProps): void {
+  for (const key of [bucket?.encryptionKey, encryptionKey, signingKey])
+    if (key !== undefined && 'aliasName' in key)
+      throw new PropsInvalid(`${key.node.path} is an alias, which no policy can name`, 'Use `Key.fromLookup`.');
   for (const [key, spec, usage] of [
     [encryptionKey, 'SYMMETRIC_DEFAULT', 'ENCRYPT_DECRYPT'],
     [signingKey, 'ECC_NIST_P256', 'SIGN_VERIFY'],
@@ -69,6 +85,18 @@ function assertUsableBucket(bucket: IBucket): void {
   if (lacks.length === 0) return;
   const remedy = `Give it ${lacks.map((each) => `\`${each}\``).join(' and ')}, or leave out \`bucket\`.`;
   throw new PropsInvalid(`${bucket.node.path} cannot be a vault`, remedy);
+}
+
+/** Call it at synthesis: an app may add rules until then. */
+export function explainExpiringRules(bucket: IBucket | undefined, network: string): string[] {
+  const defined = bucket?.node.defaultChild;
+  if (!(defined instanceof CfnBucket)) return [];
+  const rules: CfnBucket.RuleProperty[] = defined.stack.resolve(defined.lifecycleConfiguration)?.rules ?? [];
+  return rules
+    .filter(({ status, tagFilters }) => status === 'Enabled' && tagFilters === undefined)
+    .filter(({ expirationInDays, expirationDate }) => (expirationInDays ?? expirationDate) !== undefined)
+    .filter(({ prefix = '' }) => `${network}/`.startsWith(prefix) || prefix.startsWith(`${network}/`))
+    .map(() => `a lifecycle rule of ${bucket?.node.path} would delete backups. Give it a prefix outside ${network}/.`);
 }
 
 /** Lets each role of `parts` that reads a secret decrypt it, if it has a key of its own. */
@@ -96,7 +124,8 @@ export function shareDatabaseKey(database: Database, storage: Storage, second: S
   const isRestored =
     (defined instanceof CfnDBCluster && defined.snapshotIdentifier) ||
     (defined instanceof CfnDBInstance && defined.dbSnapshotIdentifier);
-  if (isDefined && defined.kmsKeyId === undefined && !isRestored) {
+  const hasDefaultKey = isDefined && (defined.kmsKeyId?.endsWith('alias/aws/rds') ?? !isRestored);
+  if (hasDefaultKey) {
     const message = `${database.node.path} has no KMS key of its own, so no snapshot of it can reach the second vault`;
     throw new PropsInvalid(message, 'Give it a `storageEncryptionKey`. That replaces a deployed database: restore it.');
   }

@@ -1,4 +1,5 @@
-import { Token } from 'aws-cdk-lib';
+import { CfnDynamicReference, Stack, Token, Tokenization } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 import { ConfigInvalid } from '../../src/config/parse.ts';
 import type { Config } from '../../src/config/schema.ts';
@@ -10,21 +11,28 @@ import { isPlainObject } from './document.ts';
 export interface TokenConfig {
   readonly config: Config;
   /** Puts the tokens back into what was computed from `config`. */
-  restoreTokens<T>(value: T): T;
+  readonly restoreTokens: <T>(value: T) => T;
 }
 
 /** Checks a document with the schema of `ledgerhold.yaml`. Paths in it start at `file`. Throws `PropsInvalid`. */
-export function parseDocumentWithTokens(file: string, document: Settings): TokenConfig {
-  const standIns = new Map<string, string>();
+export function parseDocumentWithTokens(scope: Construct, file: string, document: Settings): TokenConfig {
+  const standIns = new Map<string, readonly [standIn: string, token: string]>();
   const withStandIns = mapStrings(document, '', (text, key) => {
     if (!Token.isUnresolved(text)) return text;
-    if (!standIns.has(text)) standIns.set(text, createStandIn(key, text, standIns.size));
-    return standIns.get(text) ?? text;
+    if (hasSecretValue(Stack.of(scope), text))
+      throw new PropsInvalid(`\`${key}\` has the value of a secret, which would be published`, 'Give the `ISecret`.');
+    // One token may be an address in one place and a name in another.
+    const found = standIns.get(`${key} ${text}`) ?? [createStandIn(key, text, standIns.size), text];
+    standIns.set(`${key} ${text}`, found);
+    return found[0];
   });
-  const restore = (text: string) => [...standIns].reduce((all, [token, each]) => all.replaceAll(each, token), text);
+  const restore = (text: string) =>
+    [...standIns.values()].reduce((all, [each, token]) => all.replaceAll(each, token), text);
   try {
     const config = parseConfigForCdkDeploy(file, JSON.stringify(withStandIns));
-    return { config, restoreTokens: <T>(value: T) => mapStrings(value, '', restore) as T };
+    const restoreTokens = <T>(value: T) => mapStrings(value, '', restore) as T;
+    // The second vault's stack reads these from the config itself.
+    return { config: { ...config, ...restoreTokens({ notify: config.notify, aws: config.aws }) }, restoreTokens };
   } catch (error) {
     if (!(error instanceof ConfigInvalid)) throw error;
     const lines = error.problems.map(({ path, message, nearest }) => {
@@ -33,9 +41,15 @@ export function parseDocumentWithTokens(file: string, document: Settings): Token
       return `  ${path}: ${message}${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`;
     });
     const remedy = 'Correct the props. The paths are those of `ledgerhold.yaml`.';
-    throw new PropsInvalid(['the props of Ledgerhold are invalid:', ...lines].join('\n'), remedy);
+    throw new PropsInvalid(['the props of Ledgerhold are invalid:', ...new Set(lines)].join('\n'), remedy);
   }
 }
+
+/** Resolves no other kind of token, because a lazy one would keep its early value. */
+const hasSecretValue = (stack: Stack, text: string): boolean =>
+  Tokenization.reverseString(text).tokens.some(
+    (each) => each instanceof CfnDynamicReference && !JSON.stringify(stack.resolve(each)).includes('resolve:ssm:'),
+  );
 
 /** As long as a real value is likely to be, because the sources of a stack's nodes must fit into 4 KB. */
 function createStandIn(key: string, token: string, index: number): string {

@@ -8,7 +8,7 @@ import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
+import { type AwsTarget, applyTagsAndWarnOfTargetMismatch, getAwsTarget } from '../aws-target.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { IsolatedNetwork } from './isolated-network.ts';
@@ -27,11 +27,11 @@ export interface DrillsProps {
 }
 
 /** The props that a config gives. Undefined if it has no `aws.drills`, or no node to drill. */
-export function buildDrillsProps(config: Config): Omit<DrillsProps, 'storage' | 'watch' | 'aws'> | undefined {
+export function buildDrillsProps(config: Config): Omit<DrillsProps, 'storage' | 'watch'> | undefined {
   const nodes = getDrilledNodes(config);
   const drills = config.aws?.drills;
   if (drills === undefined || nodes.length === 0) return undefined;
-  return { nodes, everyDays: drills.every, decrypts: drills.open ?? false };
+  return { nodes, everyDays: drills.every, decrypts: drills.open ?? false, aws: getAwsTarget(config) };
 }
 
 const DAY_MINUTES = 1440;

@@ -11,8 +11,18 @@ export const getMemberAccounts = ({ members = [] }: Pick<Config, 'members'>): Me
     Object.fromEntries(members.flatMap((member) => ('account' in member ? [[member.id, member.account]] : []))),
   );
 
-export const listDisabledMembers = ({ members = [] }: Pick<Config, 'members'>): MemberId[] =>
+const listDisabledMembers = ({ members = [] }: Pick<Config, 'members'>): MemberId[] =>
   members.flatMap(({ id, enabled }) => (enabled ? [] : [MemberId.parse(id)]));
+
+/** Whether any member has an AWS account, and so gets deliveries from AWS. */
+export const hasMembersWithAwsAccount = ({ members = [] }: Pick<Config, 'members'>): boolean =>
+  members.some((member) => 'account' in member);
+
+/** Builds the props of deliveries from a config. Undefined if no member has an account. */
+export const buildDeliveryProps = (config: Config) =>
+  hasMembersWithAwsAccount(config)
+    ? { accounts: getMemberAccounts(config), off: listDisabledMembers(config), aws: getAwsTarget(config) }
+    : undefined;
 
 /** Builds the member API's props from a config. Undefined if no member has an account, or if `aws` is missing. */
 export function buildMemberApiProps(config: Config) {

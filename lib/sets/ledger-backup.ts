@@ -76,7 +76,7 @@ export interface LedgerBackupProps {
   readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
   /** age recipients (`age1…`) that can decrypt dumps and identities without AWS. Default: only the KMS key can. */
   readonly recipients?: readonly string[] | undefined;
-  /** Whether `DeliveryStack` delivers files to members, so that the dashboard shows them. Default: false. */
+  /** Whether `Delivery` delivers files to members, so that the dashboard shows them. Default: false. */
   readonly members?: boolean;
 }
 

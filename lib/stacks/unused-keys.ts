@@ -1,6 +1,9 @@
 import { isPlaceholderSetting } from '../../src/config/for-deployment.ts';
+import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import { buildBackupProps } from '../backup-props.ts';
 import type { Remark } from '../remarks.ts';
+import { getSecondVaultLocation } from '../second-vault-location.ts';
 
 /** Whoever writes these expects them to work without a machine that runs `serve`. */
 const MISLEADING_KEY = /^(notify\.|secondVault\.|restoreTests$)/;
@@ -35,4 +38,13 @@ export function trackUsedKeys(original: Config): { readonly config: Config; list
     }));
   };
   return { config: track(original, '') as Config, listRemarks };
+}
+
+/** Names the unused keys for an app of parts. Each part reads the file by itself, so this reads in their place. */
+export function listUnusedKeyRemarks(given: Config): Remark[] {
+  const { config, listRemarks } = trackUsedKeys(given);
+  const { aws, members, nodes } = config;
+  const ofOtherParts = [aws, members, nodes.filter(isChainNode), getSecondVaultLocation(config) && config.secondVault];
+  structuredClone([buildBackupProps(config), ofOtherParts]);
+  return listRemarks();
 }

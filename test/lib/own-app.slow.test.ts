@@ -24,6 +24,7 @@ writeFileSync(
     ...BASE_CONFIG,
     aws: { ...BASE_CONFIG.aws, drills: { every: '30 days' } },
     secondVault: { s3: S3, retention: { keepLast: 6, daily: 7 } },
+    notify: { emails: ['ops@example.com'], slack: { url: 'https://chat.example.com/a' } },
     members: [{ id: 'bank-a', account: '333333333333' }],
     nodes: [NODE, ISOLATED_NODE, chain],
   }),
@@ -38,7 +39,7 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
-test('an app is warned of each part that it lacks, and its restore tests start at different times', () => {
+test('an app of parts publishes its config, is warned of what it lacks, and spreads its restore tests', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);
@@ -52,6 +53,17 @@ test('an app is warned of each part that it lacks, and its restore tests start a
     'delivery',
     'member-api',
   ]);
+  expect(warnings.filter((text) => text.includes('does not use'))).toEqual([
+    expect.stringContaining('does not use vault.folder, signing.kms;'),
+    expect.stringContaining('does not use notify.slack;'),
+  ]);
+  const { template } = assembly.getStackByName('Mine');
+  expect(JSON.parse(flattenIntrinsics(template.Outputs.LedgerholdConfig.Value) as string).nodes).toHaveLength(3);
+  const alarms = listProperties(template, 'AWS::CloudWatch::Alarm');
+  expect(alarms.find(({ AlarmName }) => AlarmName === 'ledgerhold-acme_CONFIG_NOT_STORED')).toMatchObject({
+    MetricName: 'Errors',
+    Dimensions: [{ Value: { Ref: expect.stringContaining('ConfigStore') } }],
+  });
   const schedules = listProperties(assembly.getStackByName('Drills').template, 'AWS::Scheduler::Schedule');
   expect(schedules.map((each) => each['ScheduleExpression'])).toEqual(['cron(0 1 * * ? *)', 'cron(0 13 * * ? *)']);
 });

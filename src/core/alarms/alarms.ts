@@ -9,6 +9,7 @@ export interface AwsRule {
     | 'chain'
     | 'workflow'
     | 'retention'
+    | 'config'
     | 'second vault'
     | 'members'
     | 'replicated node'
@@ -200,6 +201,19 @@ export const ALARMS = {
       // Fires only if the workflow does not succeed. It succeeds even if one node fails; RETENTION_FAILED reports that.
       ...hourlySuccessMissing,
       each: 'retention',
+    },
+  },
+  CONFIG_NOT_STORED: {
+    means: 'the deployed config could not be stored in the vault',
+    serve: false,
+    aws: {
+      metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
+      ...eventCountRule,
+      // It is tried every hour, and one failure harms nothing.
+      periodSeconds: 3600,
+      periods: 2,
+      each: 'config',
+      pages: false,
     },
   },
   SECOND_VAULT_BEHIND: {

@@ -1,7 +1,7 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
@@ -30,7 +30,7 @@ beforeAll(() => {
   const parts = { network: 'toy-net', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const nodes = [{ ...node, monitor: { rpc }, validators: [{ name: 'bank-a', rpc }] }];
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const stack = createBackupStacks(app, Config.parse({ ...parts, nodes })).find((each) => each instanceof ChainStack);
+  const [, stack] = createBackupStacks(app, Config.parse({ ...parts, nodes }));
   if (stack === undefined) throw new Error('there is no stack of a chain');
   const found = Template.fromStack(stack).findResources('AWS::CloudWatch::Alarm');
   alarms = Object.values(found)

@@ -3,7 +3,7 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
-import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { ChainBackup } from '../../../lib/chain/backup.ts';
 import { listChainNodes } from '../../../lib/chain/nodes.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
@@ -39,7 +39,7 @@ function appOf(node: object, more: object = {}) {
     app,
     Config.parse({ ...PARTS, timeZone: 'Europe/Zurich', nodes: [node], aws, ...more }),
   );
-  const own = stacks.find((stack): stack is ChainStack => stack instanceof ChainStack);
+  const own = stacks.find(({ stackName }) => stackName.includes('-Chain-'));
   if (own === undefined) throw new Error('there is no stack of a chain');
   return { app, main: Template.fromStack(stacks[0]), own, template: Template.fromStack(own) };
 }

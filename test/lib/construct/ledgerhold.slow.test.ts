@@ -2,12 +2,17 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { App, CfnParameter, CfnResource, Duration, Fn, Stack, Token } from 'aws-cdk-lib';
+import { App, CfnParameter, CfnResource, Duration, Fn, SecretValue, Stack, Token } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
-import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { InstanceType, type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
-import { Key } from 'aws-cdk-lib/aws-kms';
-import { DatabaseCluster, DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
+import { Alias, Key } from 'aws-cdk-lib/aws-kms';
+import {
+  DatabaseCluster,
+  DatabaseInstance,
+  DatabaseInstanceEngine,
+  DatabaseInstanceReadReplica,
+} from 'aws-cdk-lib/aws-rds';
 import { Bucket, type IBucket } from 'aws-cdk-lib/aws-s3';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { type ITopic, Topic } from 'aws-cdk-lib/aws-sns';
@@ -100,7 +105,7 @@ nodes:
     const all = Object.entries(template.toJSON()['Resources']);
     const { vault, ...config } = readPublishedConfig(template);
     return {
-      resources: all.filter(([id]) => !/^BackupConfigSchedule[0-9A-F]{8}$/.test(id)),
+      resources: all.filter(([id]) => !/^BackupLedgerBackupConfigSchedule[0-9A-F]{8}$/.test(id)),
       config: parseConfig('', JSON.stringify({ ...config, vault: { s3: { ...vault.s3, bucket: 'made' } } })),
     };
   });
@@ -221,6 +226,42 @@ describe('with resources that the app defines', () => {
   });
 });
 
+describe('with resources that are known only later', () => {
+  const stack = createStack();
+  const [contact, pager] = ['Contact', 'Pager'].map((id) => new CfnParameter(stack, id).valueAsString);
+  const { secondVaultStack } = new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    secondVault,
+    nodes: [{ ...createNode(stack), vpc: Vpc.fromLookup(stack, 'Vpc', { vpcName: 'ledger' }) }],
+    settings: { notify: { emails: [contact], pager, slack: { url: 'https://chat.example.com/a' } } },
+  });
+  const second = secondVaultStack as Stack;
+
+  test('a VPC that is not looked up yet lets `cdk` look it up', () => {
+    expect((stack.node.root as App).synth().manifest.missing).toMatchObject([{ provider: 'vpc-provider' }]);
+  });
+
+  test('tokens receive the first account’s alarms, and the second account is warned that it notifies nobody', () => {
+    const subscriptions = Object.values(Template.fromStack(stack).findResources('AWS::SNS::Subscription'));
+    expect(subscriptions.map(({ Properties }) => Properties.Endpoint)).toEqual([{ Ref: 'Contact' }, { Ref: 'Pager' }]);
+    Template.fromStack(second).resourceCountIs('AWS::SNS::Subscription', 0);
+    Annotations.fromStack(second).hasWarning('*', Match.stringLikeRegexp('second account notifies nobody'));
+  });
+
+  test('a setting that the deployment does not use is named', () => {
+    Annotations.fromStack(stack).hasWarning('*', Match.stringLikeRegexp('does not use notify.slack;'));
+  });
+});
+
+test('a lifecycle rule that would delete backups fails the synthesis, also if it is added later', () => {
+  const stack = createStack();
+  const encryptionKey = new Key(stack, 'Key');
+  const bucket = new Bucket(stack, 'Own', { versioned: true, objectLockEnabled: true, encryptionKey });
+  new Ledgerhold(stack, 'Backup', { network: 'acme', bucket: bucket as IBucket, nodes: [createNode(stack)] });
+  for (const prefix of ['logs/', 'ac']) bucket.addLifecycleRule({ prefix, expiration: Duration.days(30) });
+  expect(() => Template.fromStack(stack)).toThrow(/errors:\n.*a lifecycle rule of Mine\/Own would delete backups.*$/);
+});
+
 describe('past the limit of a stack', () => {
   test('synthesis says how to move a node to another stack', () => {
     const stack = createStack();
@@ -248,6 +289,18 @@ describe('past the limit of a stack', () => {
 const withNode = (more: (stack: Stack) => object) => (stack: Stack) => ({
   nodes: [{ ...createNode(stack, 'two'), ...more(stack) }],
 });
+const createInstance = (stack: Stack, more: object = {}) =>
+  new DatabaseInstance(stack, 'Db', {
+    engine: DatabaseInstanceEngine.POSTGRES,
+    vpc: new Vpc(stack, 'V') as IVpc,
+    ...more,
+  });
+const withDatabase =
+  (create: (stack: Stack) => object, more: object = {}) =>
+  (stack: Stack) => ({
+    ...more,
+    ...withNode(() => ({ components: { participant: create(stack) } }))(stack),
+  });
 const createParameter = (stack: Stack) => new CfnParameter(stack, 'Given').valueAsString;
 
 test.each<[string, (stack: Stack) => object, RegExp]>([
@@ -316,19 +369,48 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
     /Far\/far is in the region us-east-1/,
   ],
   [
-    'a database under aws/rds with a second account',
-    (stack) => {
-      const props = {
-        engine: DatabaseInstanceEngine.POSTGRES,
-        vpc: new Vpc(stack, 'V') as IVpc,
-        storageEncrypted: true,
-      };
-      return {
-        secondVault,
-        ...withNode(() => ({ components: { participant: new DatabaseInstance(stack, 'Db', props) } }))(stack),
-      };
-    },
+    'a database with the default key and a second account',
+    withDatabase((stack) => createInstance(stack, { storageEncrypted: true }), { secondVault }),
     /Db has no KMS key of its own/,
+  ],
+  [
+    'a database under aws/rds with a second account',
+    withDatabase(
+      (stack) => createInstance(stack, { storageEncryptionKey: Alias.fromAliasName(stack, 'K', 'alias/aws/rds') }),
+      { secondVault },
+    ),
+    /Db has no KMS key of its own/,
+  ],
+  [
+    'a read replica',
+    withDatabase((stack) => {
+      const sourceDatabaseInstance = createInstance(stack);
+      const props = {
+        sourceDatabaseInstance,
+        vpc: sourceDatabaseInstance.vpc,
+        instanceType: new InstanceType('t3.micro'),
+      };
+      return new DatabaseInstanceReadReplica(stack, 'Replica', props);
+    }),
+    /Replica is a replica/,
+  ],
+  ['the secret that RDS makes', withDatabase((stack) => ({ database: createInstance(stack).secret })), /JSON secret/],
+  [
+    'the value of a secret',
+    () => ({ settings: { notify: { emails: [SecretValue.secretsManager('a').unsafeUnwrap()] } } }),
+    /`emails` has the value of a secret/,
+  ],
+  ['an alias as a key', (stack) => ({ encryptionKey: Alias.fromAliasName(stack, 'K', 'alias/a') }), /K is an alias/],
+  ['a FIFO topic', (stack) => ({ pagerTopic: new Topic(stack, 'T', { fifo: true }) }), /cannot publish to Mine\/T/],
+  [
+    'a topic under aws/sns',
+    (stack) => ({ alarmTopic: new Topic(stack, 'T', { masterKey: Alias.fromAliasName(stack, 'K', 'alias/aws/sns') }) }),
+    /cannot publish to Mine\/T/,
+  ],
+  [
+    'a second construct of the same network',
+    (stack) => new Ledgerhold(stack, 'Other', { network: 'acme', nodes: [createNode(stack, 'two')] }) && {},
+    /has the network acme twice/,
   ],
 ])('%s is refused with a remedy', (_, getProps, message) => {
   const stack = createStack();

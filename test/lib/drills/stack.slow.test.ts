@@ -3,7 +3,6 @@ import { App, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
-import { DrillStack } from '../../../lib/drills/stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { listRolePermissions } from '../../../scripts/role-permissions.ts';
 import { Config } from '../../../src/config/schema.ts';
@@ -30,7 +29,7 @@ function appOf(drills: object | undefined, nodes: readonly object[] = [rds('one'
   const parts = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const aws = { account: ACCOUNT, region: REGION, ...(drills && { drills }) };
   const stacks = createBackupStacks(app, Config.parse({ ...parts, aws, nodes }));
-  return { app, stacks, own: stacks.find((stack) => stack instanceof DrillStack) };
+  return { app, stacks, own: stacks.find(({ stackName }) => stackName.endsWith('-Drills')) };
 }
 
 const { stacks, own } = appOf({ every: '30 days' });

@@ -6,7 +6,6 @@ import { Runtime, RuntimeFamily } from 'aws-cdk-lib/aws-lambda';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { MemberApi } from '../../../lib/members/api.ts';
-import { createMemberApiStack } from '../../../lib/members/api-stack.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
@@ -41,8 +40,7 @@ const PARTS = {
 function appOf(members: readonly object[], more: object = {}) {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const config = Config.parse({ ...PARTS, members, ...more });
-  const [{ backup }] = createBackupStacks(app, config);
-  return { app, stack: createMemberApiStack(app, config, backup.storage) };
+  return { app, stack: createBackupStacks(app, config).find(({ stackName }) => stackName.endsWith('-MemberApi')) };
 }
 
 const { stack } = appOf([member('bank-a', '222222222222'), member('bank-b', '333333333333')]);

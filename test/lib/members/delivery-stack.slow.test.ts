@@ -3,7 +3,6 @@ import { App, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
-import { DeliveryStack } from '../../../lib/members/delivery-stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
@@ -34,7 +33,7 @@ const MEMBERS = ['333333333333', '444444444444'].map((account, n) => {
 function appOf(members: readonly object[] | undefined) {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const stacks = createBackupStacks(app, Config.parse({ ...PARTS, ...(members && { members }) }));
-  return { app, stacks, own: stacks.find((stack) => stack instanceof DeliveryStack) };
+  return { app, stacks, own: stacks.find(({ stackName }) => stackName.endsWith('-Delivery')) };
 }
 
 const { stacks, own } = appOf(MEMBERS);

@@ -9,7 +9,6 @@ import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { memberApi } from '../../../lambdas/member-api/contract.ts';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
-import { createMemberApiStack } from '../../../lib/members/api-stack.ts';
 import { StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -50,8 +49,7 @@ const configOf = (members: number) =>
 function synthesized(members: number, context: object, outdir?: string) {
   const app = new App({ context: { ...context }, ...(outdir !== undefined && { outdir }) });
   const config = configOf(members);
-  const [{ backup }] = createBackupStacks(app, config);
-  createMemberApiStack(app, config, backup.storage);
+  createBackupStacks(app, config);
   return app.synth();
 }
 

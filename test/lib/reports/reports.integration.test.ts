@@ -1,9 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { createSecondVaultStack } from '../../../lib/copies/second-vault-stack.ts';
-import { buildReportsProps, Reports } from '../../../lib/reports/reports.ts';
+import { createParts } from '../../../lib/stacks/parts.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { ACCOUNT, createIamSimulator, REGION } from '../../support/iam.ts';
@@ -28,10 +27,10 @@ function createStacks(reports?: object) {
       },
     ],
   });
-  const [{ backup }] = createBackupStacks(app, config);
-  const props = buildReportsProps(config);
   // In the vault's own stack, because the simulator does not resolve the exports of another.
-  const stack = props && Stack.of(new Reports(Stack.of(backup), 'Reports', { ...props, storage: backup.storage }));
+  const main = new Stack(app, 'Main', { env: { account: ACCOUNT, region: REGION } });
+  createParts(config, { place: ({ id }) => [main, id] });
+  const stack = main.node.tryFindChild('Reports') && main;
   const second = createSecondVaultStack(app, config);
   return { app, stack, secondPolicies: JSON.stringify(second && Template.fromStack(second).toJSON()) };
 }

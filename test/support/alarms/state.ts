@@ -24,8 +24,8 @@ export interface AlarmProperties {
   readonly TreatMissingData: string;
 }
 
-/** Alarms for each of these are in stacks of their own, not in that of a node's backups. */
-export const OTHER_STACK_SCOPES: readonly string[] = ['chain', 'members', 'drilled node', 'drills'];
+/** Alarms for each of these are made by other constructs than `LedgerBackup`. */
+export const OTHER_STACK_SCOPES: readonly string[] = ['config', 'chain', 'members', 'drilled node', 'drills'];
 
 /** Which alarm of the table an alarm is: the one part of its name that is all in capital letters. */
 export const parseAlarmKind = (alarmName: string): string =>

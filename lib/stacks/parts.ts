@@ -1,0 +1,63 @@
+import { Stack, Token } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import type { Config } from '../../src/config/schema.ts';
+import type { getStackName } from '../../src/core/deployed-names.ts';
+import { buildBackupProps, buildChainProps } from '../backup-props.ts';
+import { ChainBackup } from '../chain/backup.ts';
+import { buildDrillsProps, Drills } from '../drills/drills.ts';
+import { GroupBackup, type GroupBackupProps } from '../group-backup.ts';
+import { MemberApi } from '../members/api.ts';
+import { Delivery } from '../members/delivery.ts';
+import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
+import { buildReportsProps, Reports } from '../reports/reports.ts';
+
+/** A construct that can be added and removed alone, if it has a stack of its own. */
+export interface Part {
+  readonly kind: Parameters<typeof getStackName>[1];
+  /** Its id in a stack of its own. */
+  readonly id: string;
+  /** Such as `backup of`, which the network's name follows. */
+  readonly title: string;
+  /** Its first node. Undefined for the first group, and for what belongs to the whole network. */
+  readonly node?: string | undefined;
+}
+
+export interface PartsOptions extends Pick<GroupBackupProps, 'own' | 'document'> {
+  readonly place: (part: Part) => readonly [scope: Construct, id: string];
+  /** Puts tokens back into props that were computed from their stand-ins. */
+  readonly restoreTokens?: <T>(props: T) => T;
+}
+
+/** Creates all that a config needs in its first account. Returns the first group, which has the vault. */
+export function createParts(config: Config, options: PartsOptions): GroupBackup {
+  const { place, own = {}, document, restoreTokens = (props) => props } = options;
+  const [first, ...others] = restoreTokens(buildBackupProps(config));
+  const placeGroup = (group: number, node?: string) =>
+    place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
+  // Whoever gives a topic has subscribed to it elsewhere.
+  const hasTopic = (own.alarmTopic ?? own.pagerTopic) !== undefined;
+  const remarks = (first.remarks ?? []).filter(({ id }) => !hasTopic || id !== 'ledgerhold:notifies-nobody');
+  const main = new GroupBackup(...placeGroup(1), { ...first, remarks, own, document });
+  const shared = { storage: main.storage, watch: main.watch };
+  for (const props of others)
+    new GroupBackup(...placeGroup(props.group, props.nodes?.[0]?.run.node), { ...props, ...shared });
+  for (const props of restoreTokens(buildChainProps(config))) {
+    const { node } = props.chain;
+    const part = { kind: { chain: node }, id: 'ChainBackup', title: `the chain ${node} of`, node };
+    new ChainBackup(...place(part), { ...props, ...shared });
+  }
+  const add = <Props extends object>(
+    kind: Extract<Part['kind'], string>,
+    title: string,
+    Class: new (scope: Construct, id: string, props: Props & typeof shared) => Construct,
+    props: Props | undefined,
+  ) => props && new Class(...place({ kind, id: kind, title }), { ...restoreTokens(props), ...shared });
+  add('Delivery', 'deliveries to the members of', Delivery, buildDeliveryProps(config));
+  const drills = add('Drills', 'drills of', Drills, buildDrillsProps(config));
+  add('MemberApi', 'the API of the members of', MemberApi, buildMemberApiProps(config));
+  add('Reports', 'reports of', Reports, buildReportsProps(config));
+  // Export the key even if unused: CloudFormation cannot remove an export while a deployed stack still imports it.
+  const { keyArn } = main.storage.envelopeKey;
+  if (drills && Stack.of(drills) !== Stack.of(main) && Token.isUnresolved(keyArn)) Stack.of(main).exportValue(keyArn);
+  return main;
+}
