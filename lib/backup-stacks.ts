@@ -1,12 +1,15 @@
 import { type App, Stack } from 'aws-cdk-lib';
 import type { Config } from '../src/config/schema.ts';
 import { getStackName } from '../src/core/deployed-names.ts';
+import type { GroupBackup } from './group-backup.ts';
 import { NetworkStack } from './network-stack.ts';
 import type { Settings } from './props.ts';
 import { createParts, type Part } from './stacks/parts.ts';
 
+type VaultStack = Stack & { readonly backup: GroupBackup };
+
 /** The stacks of a network's first account, one for each part. The first has the vault, and publishes `document`. */
-export function createBackupStacks(app: App, config: Config, document?: Settings): readonly [Stack, ...Stack[]] {
+export function createBackupStacks(app: App, config: Config, document?: Settings): readonly [VaultStack, ...Stack[]] {
   const { network } = config;
   const stacks: Stack[] = [];
   const place = ({ kind, id, title }: Part) => {
@@ -14,5 +17,6 @@ export function createBackupStacks(app: App, config: Config, document?: Settings
     stacks.push(stack);
     return [stack, id] as const;
   };
-  return [Stack.of(createParts(config, { place, document })), ...stacks.slice(1)];
+  const backup = createParts(config, { place, document });
+  return [Object.assign(Stack.of(backup), { backup }), ...stacks.slice(1)];
 }

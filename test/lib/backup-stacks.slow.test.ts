@@ -215,8 +215,8 @@ test('state machine log groups need no entry in the account’s resource policy,
 
 describe('the quota of snapshots', () => {
   const synthesize = (nodes: readonly object[], more: object = {}) => {
-    const [main] = stacksOf(nodes, { notify: { emails: ['ops@example.com'] }, ...more });
-    return main.node.findChild('LedgerBackup').node.metadata.map(({ type, data }) => `${type} ${data}`);
+    const [{ backup }] = stacksOf(nodes, { notify: { emails: ['ops@example.com'] }, ...more });
+    return backup.node.metadata.map(({ type, data }) => `${type} ${data}`);
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
 
