@@ -3,7 +3,7 @@ import type { CaptureOrder } from '../../../core/ports.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import { assertSharedBackupsKeepOrder } from '../../../core/sets/waves.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
-import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
+import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
 import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
@@ -71,7 +71,9 @@ async function readPositions(
     const source = databases.get(name);
     if (part === undefined || source === undefined) continue;
     const at = toInstant(clock.now());
-    const { queryFacts, serverVersion, close } = await openSnapshot(parseConnection(source), { environment: env });
+    const { queryFacts, serverVersion, close } = await openSnapshotWithoutNotes(parseConnection(source), {
+      environment: env,
+    });
     try {
       const reading = await createValidatingPositionReader(protocol, part, registered)(queryFacts);
       positions.set(name, { at, serverVersion, reading, notes: await queryInventoryNotes(queryFacts) });

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import pLimit from 'p-limit';
+import { waitAtMost } from '../../async/time-limit.ts';
 import type { Program } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
 import { decodeLatin1BytesAsUtf8, unescapeCopy } from '../dumps/copy-text.ts';
@@ -20,6 +21,8 @@ const ARGS = ['-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=
  */
 const MARK = '"\\."';
 const SEND_MARK = "COPY (SELECT E'\\\\.') TO STDOUT (FORMAT csv);";
+
+const EXIT_TIMEOUT_MS = 1000;
 
 /** A session over a `psql` command. Reads each answer up to the mark. Output that ends earlier means a failure. */
 export async function openPsqlSession(connection: Connection, options: ToolOptions): Promise<Session> {
@@ -46,7 +49,14 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
     run: async (command) => void (await enqueueQuery(`${command};`)),
     queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseRow),
     copyIn: async (statement, rows) => void (await oneAtATime(sendAndRead, `${statement};\n`, rows, '\\.')),
-    close: () => psql.stop(),
+    close: async () => {
+      // An idle psql ends with its input. After a signal, `runuser` and `su` wait for two seconds.
+      if (oneAtATime.activeCount === 0 && psql.stdin.writable) {
+        psql.stdin.end();
+        await waitAtMost(psql.ended, EXIT_TIMEOUT_MS);
+      }
+      await psql.stop();
+    },
   };
   try {
     // The first answer shows that the connection works. Check for a pooler before changing any setting.

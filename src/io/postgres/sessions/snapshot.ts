@@ -26,6 +26,14 @@ export interface Snapshot {
 /** Rejects with a subclass of `CaptureFailed`, or with `ReplicaSource`, because a replica may be behind. */
 export async function openSnapshot(connection: Connection, options: ToolOptions): Promise<Snapshot> {
   const notes = await queryDatabaseNotesOrEmpty(connection, options);
+  return { ...(await openSnapshotWithoutNotes(connection, options)), notes };
+}
+
+/** Like `openSnapshot`, with one session less. */
+export async function openSnapshotWithoutNotes(
+  connection: Connection,
+  options: ToolOptions,
+): Promise<Omit<Snapshot, 'notes'>> {
   const session = await openSession(connection, options);
   try {
     await assertNotReplica(session, connection);
@@ -34,7 +42,6 @@ export async function openSnapshot(connection: Connection, options: ToolOptions)
       id: await queryRequiredValue(session, 'SELECT pg_export_snapshot()'),
       serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
       bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
-      notes,
       queryFacts: createFactsQuerier(session),
       close: session.close,
     };
