@@ -49,6 +49,8 @@ const Backup = z.object({
   label: z.string(),
   type: z.string(),
   error: z.boolean().nullish(),
+  /** The backup that this one was compared with. Expiry follows these links. */
+  prior: z.string().nullish(),
   /** All backups that a restore of this one reads. */
   reference: z.array(z.string()).nullish(),
   annotation: z.record(z.string(), z.string()).nullish(),
@@ -140,6 +142,9 @@ async function assertNotRoot({ stanza, via }: Repository, { environment, signal 
 /** The annotation by which retention finds an attempt's backup. Backups without it are never deleted. */
 const ANNOTATION = 'ledgerhold';
 
+/** Once the newest full backup has expired, pgBackRest refuses to add to an older one. */
+const LABEL_TOO_OLD = /is not later than latest backup label/;
+
 /** Takes an incremental backup, or a full one if none is newer than `fullSince` or the newest backup has vanished. */
 export async function takeBackup(
   repository: Repository,
@@ -152,13 +157,18 @@ export async function takeBackup(
   const type = earlier.at(-1)?.isPresent === true && lastFull * 1000 > fullSince.getTime() ? 'incr' : 'full';
   const attempt = [network, node, slot, fence].join('/');
   // With its own copy of the log, a backup does not depend on the archive. Our retention decides what expires.
-  const args = ['--archive-check', '--archive-copy', '--no-expire-auto', '--start-fast', `--type=${type}`];
-  await runPgBackRest(
-    repository,
-    [...args, `--annotation=${ANNOTATION}=${attempt}`, 'backup'],
-    options,
-    LONG_TIMEOUT_SECONDS,
-  );
+  const args = ['--archive-check', '--archive-copy', '--no-expire-auto', '--start-fast'];
+  const backUp = (kind: string) =>
+    runPgBackRest(
+      repository,
+      [...args, `--type=${kind}`, `--annotation=${ANNOTATION}=${attempt}`, 'backup'],
+      options,
+      LONG_TIMEOUT_SECONDS,
+    );
+  await backUp(type).catch((error: unknown) => {
+    if (type === 'full' || !(error instanceof PgBackRestFailed && LABEL_TOO_OLD.test(error.message))) throw error;
+    return backUp('full');
+  });
   const made = (await readInfo(repository, options)).backup.findLast(
     (each) => each.annotation?.[ANNOTATION] === attempt,
   );
@@ -199,6 +209,14 @@ export function assertBackupWithinLog(
   );
 }
 
+/** `all`: oldest first. `reference` may lack a prior backup whose files have all changed since. */
+function listWithDependents(first: Backup, all: readonly Backup[]): Backup[] {
+  const found = [first];
+  for (const each of all)
+    if (found.some(({ label }) => each.prior === label || each.reference?.includes(label))) found.push(each);
+  return found;
+}
+
 /** Lists and expires the backups that a network's runs have taken in one repository. */
 export function createRepositoryJanitor(
   network: string,
@@ -210,7 +228,7 @@ export function createRepositoryJanitor(
   // pgBackRest expires a backup with all that depend on it, and refuses to expire the last full one.
   const findRemovable = (backups: readonly Backup[]) =>
     backups.find((each) => {
-      const going = backups.filter((other) => other === each || other.reference?.includes(each.label));
+      const going = listWithDependents(each, backups);
       const hasOtherFull = backups.some((other) => other.type === 'full' && other !== each);
       return hasOtherFull && going.every((other) => released.has(getId(other)));
     });

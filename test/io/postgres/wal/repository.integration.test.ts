@@ -17,8 +17,9 @@ case "$*" in
 esac`;
 
 async function createRepository(references: Record<string, string[]>, foreign = '') {
-  const lines = Object.entries(references).map(([label, reference]) => ({
+  const lines = Object.entries(references).map(([label, reference], index, all) => ({
     label,
+    prior: reference.length === 0 ? null : all[index - 1]?.[0],
     reference,
     type: reference.length === 0 ? 'full' : 'incr',
     annotation: label === foreign ? undefined : { ledgerhold: 'acme/bank/manual/1' },
@@ -44,6 +45,12 @@ test('a backup stays until all that depend on it have expired', async () => {
   expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
   expect(await remove('I2')).toEqual([undefined]);
   expect(await listLabels()).toEqual(['F2']);
+});
+
+test('a backup stays while a later one names it only as its prior', async () => {
+  const { remove, listLabels } = await createRepository({ F1: [], I1: ['F1'], I2: ['F1'], F2: [] });
+  expect(await remove('I1')).toEqual(['busy']);
+  expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
 });
 
 test('somebody else’s backup stays, with all that it needs', async () => {
