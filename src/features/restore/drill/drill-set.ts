@@ -23,7 +23,6 @@ import {
   type VerifySetOptions,
   verifySetStructureAndLoad,
 } from '../../../vault/verify/verified-set.ts';
-import { UsageError } from '../../shared/usage-error.ts';
 import { VolumeNotDrilled } from '../apply/errors.ts';
 import {
   assertRestoredPositions,
@@ -121,8 +120,7 @@ async function drillInTemporaryServers(
   const servers = new Map<string, IsolatedServer>();
   const physical = new Map<string, RestoredServer>();
   const parts = set.proof.artifacts.map((part) => ({ ...part, spec: getServerSpec(set, part) }));
-  if (options.start !== undefined && parts.some(({ artifact }) => artifact.content === PGBACKREST_BACKUP))
-    throw new UsageError('--start cannot start a node on a pgBackRest backup', 'Leave out --start.');
+  const logins = new Map<string, DatabaseLogin>();
   try {
     for (const { artifact, spec } of parts) {
       if (artifact.content in VOLUME_CONTENTS || artifact.content === PGBACKREST_BACKUP) continue;
@@ -145,7 +143,7 @@ async function drillInTemporaryServers(
       const reference = findPgBackRestReference(set.manifest.value, part.component);
       const reading = reference
         ? await runStep(`restore ${part.component}`, () =>
-            restoreFromPgBackRest({ ...part, reference }, restoreProtocol, physical, options),
+            restoreFromPgBackRest({ ...part, reference }, restoreProtocol, { servers: physical, logins }, options),
           )
         : await restorePartAndReadPosition(
             part,
@@ -154,6 +152,8 @@ async function drillInTemporaryServers(
             runStep,
             options,
           );
+      const login = servers.get(getServerKey(part.spec))?.getLogin(part.component);
+      if (login !== undefined) logins.set(part.component, login);
       restored.push({
         component: part.component,
         role: part.role,
@@ -168,21 +168,10 @@ async function drillInTemporaryServers(
     });
     if (options.start === undefined) return;
     const start = { ...options.start, findHealthProblem: set.proof.protocol?.restore.findHealthProblem };
-    await startAndWatchNode(start, mapLoginsByComponent(parts, servers), runStep, options);
+    await startAndWatchNode(start, logins, runStep, options);
   } finally {
     for (const server of [...servers.values(), ...physical.values()]) await server.stop();
   }
-}
-
-/** The login of each restored database, by component. */
-function mapLoginsByComponent(
-  parts: readonly { readonly component: string; readonly spec: ServerSpec }[],
-  servers: ReadonlyMap<string, IsolatedServer>,
-): ReadonlyMap<string, DatabaseLogin> {
-  const logins = parts.map(({ component, spec }) => {
-    return [component, servers.get(getServerKey(spec))?.getLogin(component)] as const;
-  });
-  return new Map(logins.flatMap(([component, login]) => (login === undefined ? [] : [[component, login]])));
 }
 
 function getServerSpec({ proof }: VerifiedSet, { component, artifact }: Part): ServerSpec {
@@ -202,7 +191,7 @@ interface Part {
   readonly artifact: Artifact;
 }
 
-/** Restores a database's server, unless `servers` has it, and reads the database's position. */
+/** Restores a database's server, unless `servers` has it, and reads the database's position. Adds its login if the node will be started. */
 async function restoreFromPgBackRest(
   {
     component,
@@ -212,17 +201,25 @@ async function restoreFromPgBackRest(
     reference,
   }: Part & { spec: ServerSpec; reference: PgBackRestReference },
   restoreProtocol: RestoreProtocol,
-  servers: Map<string, RestoredServer>,
+  { servers, logins }: { servers: Map<string, RestoredServer>; logins: Map<string, DatabaseLogin> },
   options: DrillOptions,
 ) {
   // Shows that the key opens this backup.
   await Array.fromAsync(openArtifactForRestore(options, artifact));
   const { environment, signal, dir } = options;
   const id = formatPgBackRestId(reference);
-  const serverOptions = { environment, ...(signal && { signal }), ...(dir && { dir }), ...(major && { major }) };
+  const listens = options.start !== undefined;
+  const serverOptions = {
+    environment,
+    listens,
+    ...(signal && { signal }),
+    ...(dir && { dir }),
+    ...(major && { major }),
+  };
   const server = servers.get(id) ?? (await startServerFromPgBackRest(reference, serverOptions));
   servers.set(id, server);
   const facts = await server.queryFacts(reference, restoreProtocol.positions.queries);
+  if (listens) logins.set(component, await server.createLogin(reference));
   return { value: parseReadingOrThrow(component, role, facts, restoreProtocol), text: `from ${id}` };
 }
 

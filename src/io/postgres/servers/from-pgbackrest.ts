@@ -1,12 +1,17 @@
+import { randomBytes } from 'node:crypto';
 import { chown, mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
+import { parseConnection } from '../connection.ts';
 import { queryDatabaseFacts } from '../restore.ts';
+import { openSession } from '../sessions/session.ts';
+import type { Session } from '../sessions/session-port.ts';
 import { LONG_TIMEOUT_SECONDS, PgBackRestFailed, type RepositoryOptions, runPgBackRest } from '../wal/repository.ts';
-import { startServerOrReturnLogTail } from './process.ts';
+import type { DatabaseLogin } from './isolated.ts';
+import { type ServerProcess, startServerOrReturnLogTail } from './process.ts';
 import {
   findUnprivilegedUserIfRoot,
   requireServerToolFolder,
@@ -22,9 +27,8 @@ export const PgBackRestDamaged = defineError('PgBackRestDamaged', 'violation', (
 /** pgBackRest's errors for a wrong checksum or format, and for a file that is missing from a backup. */
 const DAMAGE = /ERROR: \[(026|029)\]|ERROR: \[055\].*\/backup\//;
 
-/** Reachable only through a private socket. The log comes from the backup's own copy, never from the archive. */
+/** The log comes from the backup's own copy, never from the archive. */
 const SETTINGS = {
-  listen_addresses: '',
   unix_socket_permissions: '0700',
   fsync: 'off',
   hot_standby: 'off',
@@ -33,6 +37,9 @@ const SETTINGS = {
   recovery_target_action: 'promote',
   recovery_target_timeline: 'current',
   max_prepared_transactions: '100',
+  max_connections: '500',
+  // The copy of a subscriber would take changes away from the original.
+  max_logical_replication_workers: '0',
 };
 
 /** The original's settings may name its folders, its archive and its standbys. */
@@ -40,19 +47,21 @@ const CONFIG_FILES = {
   'postgresql.conf': '',
   'postgresql.auto.conf': '',
   'pg_ident.conf': '',
-  'pg_hba.conf': 'local all all trust\n',
+  'pg_hba.conf': 'local all all trust\nhost all all 127.0.0.1/32 md5\n',
 };
 
 export interface RestoredServer {
   queryFacts(database: PgBackRestReference, queries: readonly FactQuery[]): Promise<Facts>;
+  /** Gives the owner of a database a random password. Needs `listens`. */
+  createLogin(database: PgBackRestReference): Promise<DatabaseLogin>;
   /** Stops the server and deletes its data. */
   stop(): Promise<void>;
 }
 
-/** Restores a backup with this machine's pgBackRest into a temporary server. */
+/** Restores a backup with this machine's pgBackRest into a temporary server. It has a private socket, and with `listens` also a port on loopback. */
 export async function startServerFromPgBackRest(
   { stanza, repo, label }: PgBackRestReference,
-  options: ThrowawayOptions & RepositoryOptions,
+  options: ThrowawayOptions & RepositoryOptions & { readonly listens: boolean },
 ): Promise<RestoredServer> {
   const { folder: tools } = await requireServerToolFolder(options);
   const folder = await mkdtemp(join(options.dir ?? tmpdir(), 'ledgerhold-pg-'));
@@ -82,19 +91,14 @@ export async function startServerFromPgBackRest(
     const { uid, gid } = await stat(data);
     if (user.uid !== undefined) await chown(folder, uid, gid);
     const owner = user.uid === undefined ? {} : { uid, gid };
-    const server = await startServerOrReturnLogTail(tools, folder, owner, SETTINGS, {
+    const settings = { ...SETTINGS, listen_addresses: options.listens ? '127.0.0.1' : '' };
+    const server = await startServerOrReturnLogTail(tools, folder, owner, settings, {
       ...options,
       timeoutMs: LONG_TIMEOUT_SECONDS * 1000,
     });
     if (typeof server === 'string')
       throw new ThrowawayPostgresFailed(`PostgreSQL did not start on ${label}: ${server}`);
-    const formatUrl = (name: string) =>
-      `postgres://${encodeURIComponent(name)}@localhost:${server.port}/postgres?host=${encodeURIComponent(folder)}`;
-    return {
-      queryFacts: ({ database, user: name }, queries) =>
-        queryDatabaseFacts({ url: formatUrl(name) }, database, queries, options),
-      stop: server.stop,
-    };
+    return toRestoredServer(server, folder, options);
   } catch (error) {
     await rm(folder, { recursive: true, force: true });
     options.signal?.throwIfAborted();
@@ -103,3 +107,36 @@ export async function startServerFromPgBackRest(
       : error;
   }
 }
+
+function toRestoredServer(
+  { port, stop }: ServerProcess,
+  socketDir: string,
+  options: RepositoryOptions,
+): RestoredServer {
+  const password = randomBytes(18).toString('base64url');
+  const formatUrl = (user: string, database: string) =>
+    `postgres://${encodeURIComponent(user)}@localhost:${port}/${encodeURIComponent(database)}?host=${encodeURIComponent(socketDir)}`;
+  const withSession = async <T>(user: string, database: string, work: (session: Session) => Promise<T>) => {
+    const session = await openSession(parseConnection({ url: formatUrl(user, database) }), options);
+    return work(session).finally(session.close);
+  };
+  return {
+    stop,
+    queryFacts: ({ database, user }, queries) =>
+      queryDatabaseFacts({ url: formatUrl(user, 'postgres') }, database, queries, options),
+    createLogin: async ({ database, user: reader }) => {
+      const [[user, quoted, superuser] = []] = await withSession(reader, database, (each) =>
+        each.queryRows(OWNER_AND_SUPERUSER),
+      );
+      if (!user || !superuser) throw new TypeError(`${database} has no owner`);
+      const sql = `ALTER ROLE ${quoted} LOGIN PASSWORD '${password}' VALID UNTIL 'infinity'`;
+      await withSession(superuser, database, (each) => each.run(sql));
+      const url = `postgres://${encodeURIComponent(user)}:${password}@127.0.0.1:${port}/${encodeURIComponent(database)}`;
+      return { host: '127.0.0.1', port: String(port), database, user, password, url };
+    },
+  };
+}
+
+/** Role 10 is the superuser that `initdb` has created. */
+const OWNER_AND_SUPERUSER = `SELECT pg_get_userbyid(datdba), quote_ident(pg_get_userbyid(datdba)), pg_get_userbyid(10)
+  FROM pg_database WHERE datname = current_database()`;
