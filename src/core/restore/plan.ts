@@ -197,7 +197,7 @@ export function buildRestorePlan(input: PlanInput): RestorePlan {
   });
   if (wanted.length === 0) throw new NotInSet(input.only ?? '', formatSetId(node, seq));
   if (input.fitting === undefined) assertNoSourceRestoredWithoutReader(manifest, wanted, input.protocol.laws);
-  assertNoPartialVolume(manifest, wanted);
+  assertNoPartialVolume(manifest, wanted, input.targets);
   return {
     format: 'ledgerhold/restore-plan/1',
     id: input.id,
@@ -268,12 +268,23 @@ function assertNoSourceRestoredWithoutReader(
   }
 }
 
-/** Throws `VolumeShared` unless all components on a volume are restored: a volume can only be restored entirely. */
-function assertNoPartialVolume(manifest: Manifest, componentsToRestore: readonly Part[]): void {
+/** Throws `VolumeShared` unless all components on a volume or server are restored: it can only be restored entirely. */
+function assertNoPartialVolume(
+  manifest: Manifest,
+  componentsToRestore: readonly Part[],
+  targets: PlanInput['targets'],
+): void {
+  const getServer = (component: string) => {
+    const target = targets[component];
+    return target !== undefined && 'server' in target ? target.server : undefined;
+  };
   for (const { component } of componentsToRestore) {
+    const server = getServer(component);
     const volume = getPhysicalBackupId(manifest, component);
+    const goesBackToo = (name: string) =>
+      getPhysicalBackupId(manifest, name) === volume || (server !== undefined && getServer(name) === server);
     const other = manifest.components.find(
-      (part) => getPhysicalBackupId(manifest, part.component) === volume && !componentsToRestore.includes(part),
+      (part) => goesBackToo(part.component) && !componentsToRestore.includes(part),
     );
     if (volume !== undefined && other !== undefined) throw new VolumeShared(component, other.component);
   }

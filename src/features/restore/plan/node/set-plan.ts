@@ -34,6 +34,7 @@ import { addVolumeReplacementSteps } from '../volumes/steps.ts';
 import { addPgBackRestSteps } from '../wal/backup-steps.ts';
 import { findChangesSinceBackup } from './changes.ts';
 import { findCrossRegionSnapshotCopies, type RegionCopies } from './other-region.ts';
+import { addSharedServerSteps } from './shared-servers.ts';
 
 /** The parts of a request that affect the plan for a chosen set. */
 export interface SetPlanOptions {
@@ -129,7 +130,10 @@ export async function buildSetPlan(
   const loadDestinationOptions = () => resolveDestinationOptions(configured, found.node);
   const plan = addVolumeReplacementSteps(
     addPgBackRestSteps(
-      await buildPlanOrContinueEarlierRestore(input, request, loadDestinationOptions),
+      await addSharedServerSteps(
+        await buildPlanOrContinueEarlierRestore(input, request, loadDestinationOptions),
+        configured,
+      ),
       set.manifest.value,
       found.node.node,
     ),
