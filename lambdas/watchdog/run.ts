@@ -5,13 +5,15 @@ import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Assessment } from '../../src/core/findings.ts';
 import type { LogFields } from '../../src/core/ports.ts';
 import { type Journal } from '../../src/core/ports.ts';
+import { listPhysicalBackupIds } from '../../src/core/sets/pgbackrest.ts';
 import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
+
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoize } from '../../src/io/async/memoize.ts';
 import type { Inspector } from '../../src/vault/checks/inspect.ts';
-import { createInspector } from '../../src/vault/checks/inspect.ts';
+import { createInspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
@@ -42,10 +44,14 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
     network,
     now: clock.now(),
     readTrust: async () => loadPinnedAndEndorsedKeys(vault, [await ports.publicKeyPem()]),
-    verifySnapshots: async (manifest) =>
-      manifest.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))
+    verifySnapshots: async (manifest) => [
+      ...(manifest.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))
         ? findMissingRdsSnapshots(manifest, (await getInventory()).available)
-        : [],
+        : []),
+      ...listPhysicalBackupIds(manifest).map(
+        (about) => ({ level: 'unknown', code: 'SNAPSHOT_UNSEEN', about, text: NOT_SEEN_FROM_AWS }) as const,
+      ),
+    ],
     inspectSecret: ports.secretState,
   });
   const [seen] = await Promise.all([

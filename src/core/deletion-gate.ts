@@ -18,7 +18,7 @@ export interface StoredBackup {
   readonly seq: number;
   /** Whether nothing of it is known to be missing or changed in this store. */
   readonly isWhole: boolean;
-  /** Whether its order is verified. Default: true. */
+  /** Whether its order is verified, and its data is known to exist. Default: true. */
   readonly isVerified?: boolean;
   /** As `getRecipients` returns them. */
   readonly recipients?: string | undefined;

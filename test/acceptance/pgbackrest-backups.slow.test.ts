@@ -1,5 +1,5 @@
 import { exec } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Slot } from '../../src/core/names.ts';
 import { RestorePlan } from '../../src/core/restore/plan.ts';
 import { runSetBackupLocally } from '../../src/features/backup/run-backup.ts';
+import { openVaultConsole } from '../../src/features/console/vault-console.ts';
 import { requireNamedOrOnlyNode } from '../../src/features/shared/config.ts';
 import { prepareNodeDatabasesAndOrder } from '../../src/features/shared/nodes.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
@@ -22,25 +23,33 @@ import { SCHEMA, startToySynchronizer, type ToySynchronizer } from '../support/r
 const IS_ROOT = process.getuid?.() === 0;
 const VIA = IS_ROOT ? 'runuser -u postgres --' : 'env';
 const ROLES = ['app', 'participant'] as const;
-const OK = { exit: 0, text: expect.any(String) };
+
+const GONE = /expired or vanished/;
 
 const suite = (): void => {
   let network: ToySynchronizer;
   let repository: BackrestRepository;
   let cwd = '';
   let env: Record<string, string | undefined>;
-  const restored: ServerProcess[] = [];
+  const restored = new Map<string, ServerProcess>();
   const run = async (...args: string[]) => {
     const { exit, stdout, stderr } = await runCli(args, { cwd, env });
     return { exit, text: stdout + stderr };
+  };
+  const succeed = async (...args: string[]) => {
+    const { exit, text } = await run(...args);
+    if (exit !== 0) throw new Error(`${args.join(' ')} exited with ${exit}: ${text}`);
+    return text;
   };
   const getBackupFolder = (stanza: string) =>
     join(dirname(repository.environment.PGBACKREST_CONFIG), 'repo/backup', stanza);
   const listLabels = async (stanza: string) =>
     (await readdir(getBackupFolder(stanza))).filter((name) => /^\d/.test(name)).sort();
-  const configure = (appStanza = 'app', via = VIA) => {
+  const runAsPostgres = (command: string) =>
+    promisify(exec)(`${VIA} sh -ec "$STEP"`, { cwd, env: { ...env, STEP: command } });
+  const configure = (appStanza = 'app', via = VIA, more = 'backup: true') => {
     const component = (role: (typeof ROLES)[number], stanza: string = role) =>
-      `${role === 'app' ? 'validator-app' : role}: { postgres: { url: { env: ${role.toUpperCase()} }, via: ${via}, pgbackrest: { stanza: ${stanza}, data: ${cwd}/${role}, backup: true } } }`;
+      `${role === 'app' ? 'validator-app' : role}: { postgres: { url: { env: ${role.toUpperCase()} }, via: ${via}, pgbackrest: { stanza: ${stanza}, data: ${cwd}/${role}, ${more} } } }`;
     return writeFile(
       join(cwd, 'ledgerhold.yaml'),
       `network: acme
@@ -69,27 +78,68 @@ nodes:
   });
   afterAll(async () => {
     await network.stop();
-    for (const server of restored) await server.stop();
+    for (const server of restored.values()) await server.stop();
     await network.end();
     await repository.remove();
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('takes one backup for two databases of one server', async () => {
+  test('is advised by doctor and plan once a database has outgrown dumps', async () => {
+    const query = `SELECT current_setting('data_directory') || '/base/' || oid FROM pg_database WHERE datname = 'app'`;
+    const { stdout } = await promisify(exec)(`psql -XAtc "${query}" ${network.url('app')}`);
+    // PostgreSQL adds up the lengths of the files, and a sparse one takes no room.
+    const ballast = join(stdout.trim(), 'ballast');
+    await writeFile(ballast, '');
+    await truncate(ballast, 500e9);
+    await configure('app', VIA, 'backup: false');
+    await succeed('backup');
+    const advice = /validator-app has outgrown dumps: at 500\S* GB.* 135\S* GB[^]*pgBackRest or volume snapshots/;
+    for (const command of ['doctor', 'plan']) expect((await run(command)).text).toMatch(advice);
+    await rm(ballast);
+    await rm(join(cwd, 'vault'), { recursive: true });
+  });
+
+  test('takes one backup for two databases of one server, prunes it, and notices when pgBackRest expires it', async () => {
     const server = network.server('participant');
     await promisify(exec)(
       `psql -Xq -c 'CREATE DATABASE app' -c '\\c app' -c "${SCHEMA.app}" ${server.url('postgres')}`,
     );
-    await configure('participant');
-    const options = { cwd, env: { ...env, APP: server.url('app') } };
+    // pgBackRest's own rule must not apply when we expire a backup.
+    const options = { cwd, env: { ...env, APP: server.url('app'), PGBACKREST_REPO1_RETENTION_FULL: '1' } };
     const before = await listLabels('participant');
-    for (const args of [['backup'], ['restore', 'test'], ['restore', 'plan', '--out', 'shared.json']])
+    for (const [slot, fullEvery] of Object.entries({ full: '1 second', incremental: '7 days', next: '1 second' })) {
+      await configure('participant', VIA, `backup: true, fullEvery: ${fullEvery}`);
+      expect(await runCli(['backup', '--slot', slot], options)).toMatchObject({
+        exit: 0,
+        stdout: expect.stringMatching(/finished.* \+ pgBackRest/),
+      });
+    }
+    const ours = (await listLabels('participant')).slice(before.length);
+    expect(ours.map((label) => label.at(-1))).toEqual(['F', 'I', 'F']);
+    expect((await runCli(['prune', '--json'], options)).json()).toMatchObject({
+      nodes: [{ expired: ['bank/1', 'bank/2'], busySnapshots: [] }],
+    });
+    expect(await listLabels('participant')).toEqual([...before, ours[2]]);
+    const start = `sh -c 'psql -Xc "DELETE FROM events" "$DRILL_VALIDATOR_APP_URL" && psql -Xc "TABLE ledger" "$DRILL_PARTICIPANT_URL"'`;
+    for (const args of [
+      ['restore', 'test', '--start', start],
+      ['restore', 'plan', '--out', 'shared.json'],
+    ])
       expect(await runCli(args, options)).toMatchObject({ exit: 0 });
-    expect(await listLabels('participant')).toHaveLength(before.length + 1);
     expect((await readFile(join(cwd, 'shared.json'), 'utf8')).match(/--type=immediate/g)).toHaveLength(1);
     expect((await runCli(['restore', 'plan', '--only', 'validator-app'], options)).stderr).toMatch(
       /VolumeShared|as a whole/,
     );
+
+    await runAsPostgres(`pgbackrest --stanza=participant --set=${ours[2]} expire`);
+    for (const command of ['list', 'verify'])
+      expect(await runCli([command], options)).toMatchObject({ exit: 1, stdout: expect.stringMatching(GONE) });
+    const unreachable = { cwd, env: { ...options.env, PGBACKREST_REPO1_PATH: join(cwd, 'not-mounted') } };
+    for (const command of ['list', 'verify'])
+      expect(await runCli([command], unreachable)).toMatchObject({
+        exit: 0,
+        stdout: expect.stringContaining('cannot check whether'),
+      });
     await rm(join(cwd, 'vault'), { recursive: true });
   });
 
@@ -105,9 +155,9 @@ nodes:
       expect((await run('backup')).text).toMatch(/would run as root/);
     }
     await configure();
-    expect(await run('backup')).toEqual(OK);
-    expect(await run('verify', '--deep')).toEqual(OK);
-    expect(await run('restore', 'test')).toEqual(OK);
+    await succeed('backup');
+    await succeed('verify', '--deep');
+    await succeed('restore', 'test');
 
     const ctx = await loadTestContext({ cwd, env });
     const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, 'bank'));
@@ -120,28 +170,33 @@ nodes:
       runSetBackupLocally(ctx, prepared, { slot: Slot.parse('reversed'), reason: 'manual' }, deps),
     ).rejects.toThrow(/app .* participant /);
 
-    expect(await run('backup', '--slot', 'second')).toEqual(OK);
+    await succeed('backup', '--slot', 'second');
     const labels = await listLabels('app');
-    expect(await run('prune')).toEqual(OK);
+    await succeed('prune');
     expect(await listLabels('app')).toEqual(labels);
     await rm(join(getBackupFolder('app'), labels.at(-1) ?? 'none'), { recursive: true });
     expect(await run('verify', '--deep')).toMatchObject({
       exit: 1,
-      text: expect.stringMatching(/expired or vanished/),
+      text: expect.stringMatching(GONE),
     });
-    expect((await run('restore', 'plan', '--set', 'bank/2')).text).toMatch(/expired or vanished/);
+    expect((await run('restore', 'plan', '--set', 'bank/2')).text).toMatch(GONE);
 
     expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/1"/);
+    const service = await openVaultConsole(ctx, { allowActions: false });
+    expect((await service.readView('backups', { node: 'bank' })).data).toMatchObject({
+      backups: [{ read: { state: 'bad', text: expect.stringMatching(GONE) } }, { read: { state: 'good' } }],
+    });
 
     await network.crash(ROLES);
-    expect(await run('restore', 'plan', '--out', 'first.json')).toEqual(OK);
+    await succeed('restore', 'plan', '--out', 'first.json');
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(cwd, 'first.json'), 'utf8')));
     expect(plan.set).toBe('bank/1');
-    for (const role of ROLES) {
-      const command = plan.deployment.stop.find((step) => step.run.includes(`--stanza=${role} `))?.run ?? '';
-      await promisify(exec)(command, { env });
-      const server = await repository.start(network.server(role), /--pg1-path=(\S+)/.exec(command)?.[1] ?? '');
-      restored.push(server);
+    const folders = new Map<string, string>();
+    const startRestored = async (role: (typeof ROLES)[number], stanza?: string) => {
+      await restored.get(role)?.stop();
+      const server = await repository.start(network.server(role), folders.get(role) ?? '', stanza);
+      restored.set(role, server);
+      await appendFile(join(cwd, 'pgpass'), `*:${server.port}:*:*:${network.server(role).password}\n`);
       const url = network.url(role).replace(/:\d+\//, `:${server.port}/`);
       network.move(role, url);
       env = { ...env, [role.toUpperCase()]: url };
@@ -150,11 +205,33 @@ nodes:
         return stdout.trim() === 'f' || undefined;
       };
       await pollUntilDefined(isPromoted, `${role} has ended its recovery`);
+    };
+    for (const role of ROLES) {
+      const command = plan.deployment.stop.find((step) => step.run.includes(`--stanza=${role} `))?.run ?? '';
+      await promisify(exec)(command, { env });
+      folders.set(role, /--pg1-path=(\S+)/.exec(command)?.[1] ?? '');
+      await startRestored(role);
     }
     // The restored servers have other ports.
-    expect(await run('restore', 'plan', '--out', 'plan.json')).toEqual(OK);
-    expect(await run('restore', 'apply', 'plan.json', '--fenced')).toEqual(OK);
+    await succeed('restore', 'plan', '--out', 'plan.json');
+    await succeed('restore', 'apply', 'plan.json', '--fenced');
     expect(await network.forks()).toEqual([]);
+
+    expect((await run('backup', '--slot', 'early')).text).toMatch(/archive_mode is off/);
+    for (const role of ROLES) {
+      const steps = plan.deployment.start.map((step) => step.run);
+      const commands = steps.filter((step) => !step.startsWith('#') && step.includes(folders.get(role) ?? ''));
+      expect(commands).toHaveLength(2);
+      for (const command of commands) await runAsPostgres(`export PGUSER=postgres; ${command}`);
+      await startRestored(role, role);
+    }
+    network.start();
+    await network.oneEvent();
+    await succeed('backup', '--slot', 'after');
+    await network.stop();
+    expect(await succeed('restore', 'test')).toContain('bank/3');
+    expect(await succeed('prune', '--damaged')).toContain('bank/2');
+    await succeed('list');
   });
 };
 

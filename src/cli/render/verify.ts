@@ -12,7 +12,7 @@ export function formatVerifyResult(result: VerifyResult): string[] {
   const { status, sets, chains, members, findings, claimed, skipped } = result.report;
   const isShown = ({ code }: Finding) => code !== 'EXPIRED';
   const all = [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
-  const snapshots = claimed.filter(({ code }) => code === 'SNAPSHOTS' || code === 'VOLUMES');
+  const snapshots = claimed.filter(({ code }) => ['SNAPSHOTS', 'VOLUMES', 'PGBACKREST'].includes(code));
   return [
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
     ...all.filter(isShown).map(({ level, code, text }) => `  ${level} ${code}: ${text}`),

@@ -48,6 +48,9 @@ export const TaskFailure = z.strictObject({
 });
 export type TaskFailure = z.infer<typeof TaskFailure>;
 
+/** Names the failure of a retention that has finished, but missed snapshots. */
+export const SNAPSHOT_MISSING = 'SnapshotMissing';
+
 /** All that is known about a node's backups from reading, decrypting and restoring them. */
 export const Evidence = z.strictObject({
   /** Ascending, without overlap. */

@@ -42,8 +42,13 @@ export const formatRepository = ({ stanza, repo }: Pick<PgBackRestReference, 'st
 export const formatPgBackRestId = (backup: Pick<PgBackRestReference, 'stanza' | 'repo' | 'label'>): string =>
   `${formatRepository(backup)}/${backup.label}`;
 
+export const isPgBackRestId = (id: string): boolean => id.startsWith('pgbackrest:');
+
 /** The id of the volume snapshot or pgBackRest backup that has a component's data. Undefined if the vault has it. */
 export function getPhysicalBackupId(manifest: Pick<Manifest, 'facts'>, component: string): string | undefined {
   const reference = findPgBackRestReference(manifest, component);
   return reference === undefined ? getVolumeSnapshotId(manifest, component) : formatPgBackRestId(reference);
 }
+
+export const listPhysicalBackupIds = (manifest: Pick<Manifest, 'facts' | 'components'>): string[] =>
+  manifest.components.flatMap(({ component }) => getPhysicalBackupId(manifest, component) ?? []);

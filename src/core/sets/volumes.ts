@@ -28,8 +28,10 @@ export interface VolumeListing {
   readonly places: ReadonlySet<string>;
 }
 
-/** Whether the listing covers the namespace or Region of this snapshot id (`ManagedVolumeSnapshot.id`). */
-export const wasLocationListed = ({ places }: VolumeListing, id: string): boolean => places.has(id.split('/')[0] ?? '');
+/** The namespace, Region or repository in a `ManagedVolumeSnapshot.id`. */
+export const getLocation = (id: string): string => id.split('/')[0] ?? '';
+
+export const wasLocationListed = ({ places }: VolumeListing, id: string): boolean => places.has(getLocation(id));
 
 /** Identifies the attempt for which a snapshot is taken. Retention finds the snapshot by these fields. */
 export interface VolumeAttempt {

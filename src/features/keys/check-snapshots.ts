@@ -13,8 +13,7 @@ import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';
-import { createPgBackRestVerifier } from '../verify/pgbackrest.ts';
-import { createVolumeSnapshotVerifier } from '../verify/volume-snapshots.ts';
+import { createPhysicalBackupVerifier } from '../verify/physical-backups.ts';
 import type { Blocker } from './blocker.ts';
 
 const listSnapshotArtifacts = ({ value }: StoredManifest) =>
@@ -93,10 +92,7 @@ export async function listUncopiedSnapshotBlockers(
 
 /** Checks that each volume snapshot of a set still exists: the vault has only their names. */
 export async function checkVolumeSnapshotsExist(ctx: Context, { value }: StoredManifest): Promise<Blocker[]> {
-  const findings = [
-    ...(await createVolumeSnapshotVerifier(ctx)(value)),
-    ...(await createPgBackRestVerifier(ctx)(value)),
-  ];
+  const findings = await createPhysicalBackupVerifier(ctx)(value);
   return findings.map(({ level, text: what }) =>
     level === 'violation'
       ? { kind: 'violation', what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }

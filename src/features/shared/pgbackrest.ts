@@ -2,7 +2,8 @@ import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
-import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
+import { formatRepository, isPgBackRestId } from '../../core/sets/pgbackrest.ts';
+import { getLocation, type VolumeJanitor } from '../../core/sets/volumes.ts';
 import { splitShellWords } from '../../io/postgres/shell-words.ts';
 import { createRepositoryJanitor, type Repository } from '../../io/postgres/wal/repository.ts';
 import type { BaseContext } from './context.ts';
@@ -30,13 +31,22 @@ export const getDatabaseRepositories = ({ components }: SetNode): ReadonlyMap<st
 
 type JanitorContext = Pick<BaseContext, 'childEnv' | 'signal'>;
 
-/** Opens a janitor for each repository of a node. */
-export function openRepositoryJanitors({ childEnv, signal }: JanitorContext, config: Config, name: string) {
+/** The key of the janitor for all of a node's volumes. */
+const VOLUMES = 'volumes';
+
+/** Opens a janitor for each of a node's repositories, by `formatRepository`, and one for its volumes. */
+export async function openPhysicalBackupJanitors(
+  ctx: JanitorContext,
+  config: Config,
+  name: string,
+): Promise<ReadonlyMap<string, VolumeJanitor>> {
   const node = config.nodes.filter(isSetNode).find((each) => each.name === name);
-  const repositories = node === undefined ? [] : [...getDatabaseRepositories(node).values()];
-  const options = { environment: omitSecretVariables(childEnv, config), signal };
-  const byServer = new Map(repositories.map((each) => [each.server, each]));
-  return [...byServer.values()].map((each) => createRepositoryJanitor(config.network, each, options));
+  const options = { environment: omitSecretVariables(ctx.childEnv, config), signal: ctx.signal };
+  const janitors = new Map<string, VolumeJanitor>();
+  for (const each of node === undefined ? [] : getDatabaseRepositories(node).values())
+    janitors.set(formatRepository(each), createRepositoryJanitor(config.network, each, options));
+  const volumes = await openVolumeJanitor(ctx, config, name);
+  return volumes === undefined ? janitors : janitors.set(VOLUMES, volumes);
 }
 
 /** Opens what lists and deletes a node's volume snapshots and pgBackRest backups. Undefined if it has neither. */
@@ -45,22 +55,20 @@ export async function openPhysicalBackupJanitor(
   config: Config,
   name: string,
 ): Promise<VolumeJanitor | undefined> {
-  const volumes = await openVolumeJanitor(ctx, config, name);
-  const janitors = openRepositoryJanitors(ctx, config, name);
-  if (janitors.length === 0) return volumes;
-  if (volumes !== undefined) janitors.push(volumes);
-  const owners = new Map<ManagedVolumeSnapshot, VolumeJanitor>();
+  const janitors = await openPhysicalBackupJanitors(ctx, config, name);
+  if (janitors.size === 0) return undefined;
   return {
     list: async (node) => {
-      const places = new Set<string>();
-      owners.clear();
-      for (const janitor of janitors) {
-        const listing = await janitor.list(node);
-        for (const place of listing.places) places.add(place);
-        for (const each of listing.snapshots) owners.set(each, janitor);
-      }
-      return { places, snapshots: [...owners.keys()] };
+      const listings = await Promise.all([...janitors.values()].map((each) => each.list(node)));
+      return {
+        places: new Set(listings.flatMap(({ places }) => [...places])),
+        snapshots: listings.flatMap(({ snapshots }) => snapshots),
+      };
     },
-    remove: async (backup) => owners.get(backup)?.remove(backup),
+    remove: async (backup) => {
+      const janitor = janitors.get(isPgBackRestId(backup.id) ? getLocation(backup.id) : VOLUMES);
+      if (janitor === undefined) throw new TypeError(`${backup.id} is in no place of ${name}`);
+      return janitor.remove(backup);
+    },
   };
 }

@@ -24,7 +24,7 @@ export interface SecondVaultReport {
  */
 export async function verifySecondVault(
   ctx: VaultContext,
-  { deep: _, deepChain: __, expectHead: ___, ...options }: VerifyOptions,
+  { deep: _, deepChain: __, expectHead: ___, findOutsideData: ____, ...options }: VerifyOptions,
 ): Promise<SecondVaultReport | undefined> {
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const location = loaded?.config.secondVault;

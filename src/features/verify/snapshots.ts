@@ -7,15 +7,13 @@ import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { findMissingRdsSnapshots } from '../../vault/sets/status.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { createPgBackRestVerifier } from './pgbackrest.ts';
-import { createVolumeSnapshotVerifier } from './volume-snapshots.ts';
+import { createPhysicalBackupVerifier } from './physical-backups.ts';
 
-/** Creates a function that checks that a set's snapshots, in RDS and of volumes, still exist. It lists them only once. */
+/** Creates a function that checks that a set's RDS snapshots and physical backups still exist. It lists them only once. */
 export function createSnapshotExistenceVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
-  const verifyVolumes = createVolumeSnapshotVerifier(ctx);
   const verifyRds = createRdsSnapshotVerifier(ctx);
-  const verifyPgBackRest = createPgBackRestVerifier(ctx);
-  return async (set) => [...(await verifyRds(set)), ...(await verifyPgBackRest(set)), ...(await verifyVolumes(set))];
+  const verifyPhysical = createPhysicalBackupVerifier(ctx);
+  return async (set) => [...(await verifyRds(set)), ...(await verifyPhysical(set))];
 }
 
 /** Asks the Region of the snapshots, with this machine's credentials. */

@@ -18,6 +18,7 @@ import {
   verifyAgainstBaselines,
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
+import { createPhysicalBackupVerifier } from './physical-backups.ts';
 import { type SecondVaultReport, verifySecondVault } from './second-vault.ts';
 import { createSnapshotExistenceVerifier } from './snapshots.ts';
 import type { TrackFiles } from './threads.ts';
@@ -78,13 +79,15 @@ async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Prom
   const baselines = await readSavedStateAndOtherCopies(ctx, request, { vault, publicKeys, hasNamedSets });
   const decrypt = await openDecryption(ctx, request.identity);
   const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createPerGibProgressReporter(ctx) };
+  const opening = { ...common, ...(decrypt && { decrypt }) };
   const options: VerifyOptions = {
     ...common,
     publicKeys,
     ...(await resolveSetSelectionOptions(vault, sets)),
     depth: mode === 'structure' ? 'structure' : 'bytes',
     chainFiles: mode !== 'without-chain-files',
-    ...(mode === 'deep' && { deep: createDeepSetVerifier(ctx, { ...common, ...(decrypt && { decrypt }) }) }),
+    ...(mode === 'deep' && { deep: (set, manifest) => verifySetContents(set, manifest, opening) }),
+    findOutsideData: mode === 'deep' ? createSnapshotExistenceVerifier(ctx) : createLenientVerifier(ctx),
     ...(mode !== 'structure' && { deepChain: createChainVerifier(ctx, vault, geneses, request.trackFiles) }),
     ...(expectHead !== undefined && { expectHead }),
   };
@@ -114,16 +117,11 @@ async function resolveSetSelectionOptions(
   return { sets: ids };
 }
 
-/** Opens a set's artifacts, and checks that its snapshots still exist. */
-function createDeepSetVerifier(
-  ctx: VaultContext,
-  options: Parameters<typeof verifySetContents>[2],
-): NonNullable<VerifyOptions['deep']> {
-  const verifySnapshots = createSnapshotExistenceVerifier(ctx);
-  return async (verification, manifest) => {
-    const { findings, bytes } = await verifySetContents(verification, manifest, options);
-    return { findings: [...findings, ...(await verifySnapshots(manifest.value))], bytes };
-  };
+/** Anyone with a copy of the vault can verify it, so physical backups that are out of reach are only noted. */
+function createLenientVerifier(ctx: VaultContext): NonNullable<VerifyOptions['findOutsideData']> {
+  const verify = createPhysicalBackupVerifier(ctx);
+  return async (set) =>
+    (await verify(set)).map((each) => (each.level === 'unknown' ? { ...each, level: 'note' } : each));
 }
 
 const GIB = 2 ** 30;

@@ -1,14 +1,13 @@
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { findLastGoodRestore } from '../../core/evidence/queries.ts';
-import type { Damage, Evidence, TaskFailure } from '../../core/evidence/record.ts';
+import { type Damage, type Evidence, SNAPSHOT_MISSING, type TaskFailure } from '../../core/evidence/record.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId } from '../../core/names.ts';
 import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { SNAPSHOT_MISSING } from '../sets/retention-results.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';

@@ -58,6 +58,9 @@ export interface VaultCheck extends CheckInfo {
 
 export const NO_PUBLIC_KEY = 'its signature cannot be verified without a public key: give one with --public-key';
 
+/** Raises no alarm: the machine that takes such backups looks for them, and its retention records a loss. */
+export const NOT_SEEN_FROM_AWS = 'the watchdog cannot look for volume snapshots and pgBackRest backups';
+
 /** `nodes`: all nodes that the caller knows, because a node's backup must fit those of its sources. */
 export function createInspector(nodes: readonly CheckedNode[], given: VaultCheckPorts): Inspector {
   const { vault, now } = given;

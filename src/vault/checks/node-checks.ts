@@ -16,7 +16,7 @@ import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
-import { getLossSeconds } from './inspect.ts';
+import { getLossSeconds, NOT_SEEN_FROM_AWS } from './inspect.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
 import type { CheckJob } from './run.ts';
 import { scheduleCheck } from './schedule.ts';
@@ -80,7 +80,9 @@ export const restorableCheck: VaultCheck = {
         : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),
-      ...(doubt === undefined ? [] : [toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true)]),
+      ...(doubt === undefined
+        ? []
+        : [toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true && doubt !== NOT_SEEN_FROM_AWS)]),
       ...(isOverdue ? [] : await checkLossWithSources(node, inspector)),
       ...(unfit === undefined
         ? []

@@ -3,11 +3,12 @@ import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import { listDamage } from '../../core/evidence/queries.ts';
 import { getRecipients } from '../../core/evidence/recipients.ts';
+import { SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
-import { getPhysicalBackupId } from '../../core/sets/pgbackrest.ts';
+import { getPhysicalBackupId, isPgBackRestId, listPhysicalBackupIds } from '../../core/sets/pgbackrest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import {
   decideRetention,
@@ -216,10 +217,12 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
       reasons: [`damaged: ${key}${isSnapshotReferenceKey({ key }) ? ', or its snapshot,' : ''} is missing or changed`],
     })),
   ];
+  // Only the first vault's retention looks for physical backups.
+  const isTakenOnTrust = role === 'second' && !evidence.failures.some(({ name }) => name === SNAPSHOT_MISSING);
   const backups = live.map((set, index) => ({
     seq: set.seq,
     isWhole: index < intact.length,
-    isVerified: set.verdict === 'proven',
+    isVerified: set.verdict === 'proven' && (isTakenOnTrust || findUnlistedBackup(set.stored, request) === undefined),
     recipients: getRecipients(set.stored.manifest.value),
     isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
   }));
@@ -326,13 +329,21 @@ export async function applyRetention(
     const content = { previous: plan.summary, manifests, finished };
     await putRetentionSummary(ports.vault, ports.signer, content, ports.clock.now());
   }
+  const goneLater = await findExpiredWithDependents(busy, plan.node, ports);
   return {
     expired,
     bytes,
-    busy,
+    busy: [...new Set(busy)].filter((id) => !goneLater.has(id)),
     swept: sweptWrites + swept.objects,
-    snapshots: [...snapshots, ...swept.snapshots],
+    snapshots: [...goneLater, ...snapshots, ...swept.snapshots],
   };
+}
+
+/** A pgBackRest backup that was busy goes with the last one that depends on it. */
+async function findExpiredWithDependents(busy: readonly string[], node: string, { volumes }: ExpirePorts) {
+  if (volumes === undefined || !busy.some(isPgBackRestId)) return new Set<string>();
+  const { snapshots } = await volumes.list(node);
+  return new Set(busy.filter((id) => isPgBackRestId(id) && !snapshots.some((each) => each.id === id)));
 }
 
 /**
@@ -411,6 +422,10 @@ const getPhysicalBackupIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<s
     }),
   );
 
+/** The id of a physical backup in a place that was not listed. It may have vanished. */
+const findUnlistedBackup = ({ manifest }: StoredSet, { volumes }: RetentionRequest): string | undefined =>
+  listPhysicalBackupIds(manifest.value).find((id) => volumes === undefined || !wasLocationListed(volumes, id));
+
 /** Whether the artifact with this key refers to a snapshot that should be in the request's RDS or volume listing. */
 const shouldSnapshotBeInListing = (
   stored: StoredSet,
@@ -446,21 +461,20 @@ function attachSnapshots(
 
 /** By set number: why the set must stay. Either it is on hold, or its snapshots cannot be deleted from here. */
 async function findReasonsBlockingSetDeletion(
-  { vault, node, now, snapshots, volumes }: RetentionRequest,
+  request: RetentionRequest,
   sets: readonly LiveSet[],
   summary: RetentionSummary | undefined,
 ) {
+  const { vault, node, now, snapshots } = request;
   const users = new Map(await readActiveHolds(vault, node, findTimeForHolds(sets, now), summary));
   for (const { seq, stored } of sets) {
     if (snapshots === undefined && getSetArtifacts(stored).some(isSnapshotReferenceKey))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');
-    const elsewhere = [...getPhysicalBackupIds(stored).values()].find(
-      (id) => volumes === undefined || !wasLocationListed(volumes, id),
-    );
+    const elsewhere = findUnlistedBackup(stored, request);
     if (elsewhere !== undefined)
       users.set(
         seq,
-        `it has ${elsewhere.startsWith('pgbackrest:') ? 'a backup in pgBackRest' : 'a snapshot of a volume'}, ${elsewhere}, and the config does not name this place any more`,
+        `it has ${isPgBackRestId(elsewhere) ? 'a backup in pgBackRest' : 'a snapshot of a volume'}, ${elsewhere}, and the config does not name this place any more`,
       );
   }
   return users;

@@ -1,10 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import type { Result } from '../../core/evidence/record.ts';
+import { type Result, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { RetentionPlan } from './retain.ts';
-
-/** Names the failure of a retention that has finished, but missed snapshots. */
-export const SNAPSHOT_MISSING = 'SnapshotMissing';
 
 /**
  * What a finished retention has learned: it lists the files and snapshots of all kept backups, which the checks do not.

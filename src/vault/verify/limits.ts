@@ -61,11 +61,11 @@ export function listUnverifiableClaims(
     [sets.length > 0, 'NOTES', 'the addresses, versions and notes recorded with each backup'],
     [sets.length > 0, 'ACTS', 'the records of restore tests, restores, holds and takeovers'],
     [isInSnapshot, 'SNAPSHOTS', 'that the snapshots exist, and their positions: only RDS has them'],
-    [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names. `--deep` looks for them'],
+    [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names'],
     [
       unexpiredManifests.some((set) => set.components.some(({ component }) => findPgBackRestReference(set, component))),
       'PGBACKREST',
-      'what pgBackRest’s backups hold: `--deep` looks for them, and a restore test reads them',
+      'what pgBackRest’s backups hold: a restore test reads them',
     ],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
     [chains.length > 0, 'RUNS', 'the records of each chain export, such as its first block'],

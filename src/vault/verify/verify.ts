@@ -65,6 +65,8 @@ export interface VerifyOptions {
   readonly chainFiles?: boolean;
   /** Reads a set's artifacts to their end and compares them with the receipts. Also verifies their bytes. */
   readonly deep?: (proof: SetVerification, manifest: StoredManifest) => Promise<{ findings: Finding[]; bytes: number }>;
+  /** Looks for the data of a kept set that is outside the vault. */
+  readonly findOutsideData?: (manifest: Manifest) => Promise<readonly Finding[]>;
   /** Reads every block of these files and returns what is wrong. */
   readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
   /** Digest of a manifest that the vault must have. Finds out whether newer manifests were removed. */
@@ -428,7 +430,8 @@ async function buildSetReport(
     if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
     const read =
       missing.length > 0 ? undefined : await verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);
-    findings.push(...(read?.findings ?? []));
+    if (read !== undefined)
+      findings.push(...read.findings, ...((await options.findOutsideData?.(manifest.value)) ?? []));
     bytes = read?.bytes ?? 0;
   }
   return {

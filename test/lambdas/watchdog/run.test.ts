@@ -6,6 +6,7 @@ import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { Gauges, Journal } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
+import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
 import { SNAPSHOT_CONTENT } from '../../../src/core/snapshots/snapshots.ts';
 import type { StoredObject } from '../../../src/core/vault.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
@@ -185,6 +186,21 @@ describe('one watchdog run', () => {
     expect(values.get('RunningFor toy-1')).toBe(600);
     await turn(['toy-1'], { clock: { now: () => new Date('2026-11-01T08:16:01Z') } });
     expect(values.get('RunningFor toy-1')).toBe(0);
+  });
+
+  test('the watchdog does not call a backup restorable whose volume snapshot it cannot look for, and pages nobody', async () => {
+    const vault = new WatchedVault();
+    const steps = createToySteps({ vault, keys, now: () => new Date('2026-11-01T08:01:00Z') }, buildToyRun(SLOT));
+    const { finish } = steps.ports.captures;
+    const notes = { [VOLUME_FACT]: 'toys/data' };
+    Object.assign(steps.ports.captures, { finish: async (handle: string) => ({ ...(await finish(handle)), notes }) });
+    await steps.claim();
+    await steps.capture();
+    await steps.seal();
+    const { values, log, turn } = fixture(vault);
+    await turn(['toy-1']);
+    expect(log.join('\n')).toContain('"restorable":"unknown"');
+    expect(['FailedChecks', 'Unproven toy-1', 'RpoAge toy-1 app'].map((name) => values.get(name))).toEqual([0, 0, 540]);
   });
 
   test('the watchdog trusts a snapshot reference only if RDS has the complete snapshot', async () => {

@@ -23,8 +23,8 @@ export interface BackrestRepository {
   readonly settings: Readonly<Record<string, string>>;
   /** Begins the archives of these servers, each with a base backup. */
   archive(servers: ReadonlyMap<string, ThrowawayPostgres>): Promise<void>;
-  /** Starts a server on a restored data folder. */
-  start(like: ThrowawayPostgres, data: string): Promise<ServerProcess>;
+  /** Starts a server on a restored data folder. With `stanza`, it replaces that stanza's server. */
+  start(like: ThrowawayPostgres, data: string, stanza?: string): Promise<ServerProcess>;
   remove(): Promise<void>;
 }
 
@@ -99,7 +99,7 @@ export async function createBackrestRepository(): Promise<BackrestRepository> {
         }),
       );
     },
-    start: async (like, data) => {
+    start: async (like, data, stanza) => {
       const { uid, gid } = await stat(data);
       const owner = process.getuid?.() === 0 ? { uid, gid } : {};
       const place = await mkdtemp(join(tmpdir(), 'ledgerhold-restored-'));
@@ -113,8 +113,15 @@ export async function createBackrestRepository(): Promise<BackrestRepository> {
         ...settings,
         max_wal_senders: '2',
         restore_command,
+        data_directory: data,
+        ...(stanza && { archive_command: `PGBACKREST_CONFIG=${config} pgbackrest --stanza=${stanza} archive-push %p` }),
       });
       if (typeof server === 'string') throw new Error(`the restored server did not start: ${server}`);
+      if (stanza !== undefined) {
+        const section = `[${stanza}]\npg1-path=${data}\npg1-socket-path=${place}\npg1-port=${server.port}\n`;
+        const before = await readFile(config, 'utf8');
+        await writeFile(config, before.replace(new RegExp(`\\[${stanza}\\]\n(.*\n){3}`), section));
+      }
       return server;
     },
     remove: () => rm(folder, { recursive: true, force: true }),

@@ -1,7 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
+import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { type ManagedVolumeSnapshot, VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
+import { recordResults } from '../../../src/vault/evidence.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
+import { toRetentionResults } from '../../../src/vault/sets/retention-results.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
@@ -28,13 +31,13 @@ function fixture() {
     cluster.set(id, { kind: 'volume', id, isReady: true, slot: order.slot, fence: order.fence });
     return id;
   };
-  const capture = async (day: number, hasEnd = true) => {
+  const capture = async (day: number, hasEnd = true, isDumped = false) => {
     const steps = createToySteps({ vault, keys, now: () => at(day) }, buildToyRun(`slot-${day}`, { reason: 'manual' }));
     const toys = createToyCaptures(vault, healthy, () => at(day));
     const finish = async (handle: string) => {
       const order = JSON.parse(handle) as CaptureOrder;
       const captured = await toys.finish(handle);
-      return order.component === 'app' ? captured : { ...captured, notes: { [VOLUME_FACT]: take(order) } };
+      return order.component === 'app' || isDumped ? captured : { ...captured, notes: { [VOLUME_FACT]: take(order) } };
     };
     Object.assign(steps.ports.captures, { finish });
     await steps.claim();
@@ -48,7 +51,7 @@ function fixture() {
       return undefined;
     },
   };
-  const plan = async (keepLast: number, lists = true) =>
+  const plan = async (keepLast: number, lists = true, more = {}) =>
     planRetention({
       vault,
       node: 'toy-1',
@@ -58,6 +61,7 @@ function fixture() {
       now: clock.now(),
       publicKeys: [keys.publicKey],
       ...(lists && { volumes: await volumes.list() }),
+      ...more,
     });
   const slots = () => [...cluster.values()].map(({ slot }) => slot);
   return {
@@ -137,6 +141,31 @@ describe('retention of backups with volume snapshots', () => {
     const { damaged, sets } = await plan(1);
     expect(damaged).toMatchObject([{ set: { seq: 2 }, key: last }]);
     expect(sets.map(({ keep }) => keep)).toEqual([true, true]);
+  });
+
+  test('keeps the last dump if nobody can tell whether the snapshot of a newer backup exists', async () => {
+    const { capture, plan } = fixture();
+    await capture(1, true, true);
+    await capture(2);
+    expect((await plan(1)).sets[1]).toMatchObject({ keep: false });
+    expect((await plan(1, false)).sets[1]).toMatchObject({ keep: true, reasons: ['the newest whole backup'] });
+  });
+
+  test('the second vault keeps its last dump once the first has missed a snapshot', async () => {
+    const { vault, capture, cluster, plan, ports } = fixture();
+    await capture(1, true, true);
+    await capture(2);
+    const second = new MemoryVault();
+    for (const [key, body] of vault.objects) second.objects.set(key, body);
+    await applyRetention(await plan(1), ports);
+    const tombstones = [...vault.objects].filter(([key]) => key.includes('/tombstones/'));
+    for (const [key, body] of tombstones) second.objects.set(key, body);
+    const isKept = async () => (await plan(1, false, { vault: second, firstVault: vault })).sets[1]?.keep;
+    expect(await isKept()).toBe(false);
+    cluster.clear();
+    const writer = { ...ports, network: NetworkName.parse('toy-net'), trust: new Map(), by: 'prune' };
+    await recordResults(writer, 'toy-1', toRetentionResults(await plan(1)));
+    expect(await isKept()).toBe(true);
   });
 
   test('keeps a backup whose cluster the config does not name any more, and says why', async () => {

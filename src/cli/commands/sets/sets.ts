@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { SetListJson, toSetListJson } from '../../../features/status/sets/json.ts';
-import { listVaultSets } from '../../../features/status/sets/list.ts';
+import { isDataGone, listVaultSets } from '../../../features/status/sets/list.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
-import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
+import { getExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatSetList } from '../../render/sets/sets.ts';
 import { getSignatureExitCode } from './signature-exit.ts';
@@ -26,6 +26,7 @@ export function define(command: Command, act: HandlerFactory): void {
 async function runListSets(cli: CliContext, options: Options): Promise<CommandResult> {
   const list = await listVaultSets(await loadVaultContext(cli, options), options);
   const exits = list.sets.map((set) => ('fault' in set ? getExitCode(set.fault) : getSignatureExitCode(set.signature)));
+  if (list.sets.some((set) => !('fault' in set) && isDataGone(set))) exits.push(KIND_EXIT_CODES.violation);
   return {
     exit: pickWorstExitCode(exits),
     code: list.status,

@@ -15,7 +15,7 @@ function describeTarget(target: Exclude<RestorePlan['components'][number]['targe
     case 'database':
       return `replaces database ${target.database} on ${target.server}`;
     case 'volume':
-      return `takes database ${target.database} on ${target.server} as it is on the volume from ${target.snapshot}`;
+      return `takes database ${target.database} on ${target.server} with all its files from ${target.snapshot}`;
     case 'rds':
       return `creates ${target.beside} beside ${target.snapshot.source}`;
     case 'node':

@@ -89,8 +89,8 @@ const TITLES = {
     preview: 'To check it against the databases',
   },
   volumes: {
-    before: 'First, stop the node, and bring its volumes back:',
-    apply: 'Then, while PostgreSQL runs without the node. This verifies what the volumes have:',
+    before: 'First, stop the node, and bring back the files of its databases:',
+    apply: 'Then, while PostgreSQL runs without the node. This verifies what the databases have:',
     after: 'Then start it:',
     preview: 'To check it against the databases',
   },

@@ -1,10 +1,9 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { formatBackupHeading, formatChainBackup, formatChainBackupDetails } from '../chain/backup.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
+import { formatSetSize } from './sets.ts';
 
 export function formatNodeBackup(backup: NodeBackup, milliseconds: number): string[] {
   const duration = formatMilliseconds(milliseconds);
@@ -22,7 +21,7 @@ export function formatSetBackup(backup: SetBackup, duration?: string): string[] 
   const took = duration === undefined ? '' : ` in ${duration}`;
   const order = verdict.status === 'proven' ? 'order verified' : 'order NOT verified';
   return [
-    formatBackupHeading(backup, `${formatBytes(getSetBytes(manifest))}${took}, ${order}`),
+    formatBackupHeading(backup, `${formatSetSize(manifest)}${took}, ${order}`),
     ...formatTable([
       ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  because', reason]) : []),
       ...buildAbsentIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),

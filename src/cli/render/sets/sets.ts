@@ -3,8 +3,9 @@ import { formatCount } from '../../../core/format-count.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
+import { isPgBackRestId, listPhysicalBackupIds } from '../../../core/sets/pgbackrest.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import type { ListedSet, SetList } from '../../../features/status/sets/list.ts';
+import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../../../features/status/sets/list.ts';
 
 const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
 
@@ -16,6 +17,7 @@ export function formatSetList(list: SetList, now: Date): string[] {
     ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
     ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`] : [])),
+    ...formatPhysicalBackupProblems(sets.filter((set): set is ReadableSet => !('fault' in set))),
     `${formatCount(sets.length, 'backup')} in ${vault}. Their files were not read: \`ledgerhold verify\` does that.`,
   ];
 }
@@ -32,13 +34,33 @@ function buildSetTableRow(set: ListedSet, now: Date): string[] {
     set.id,
     value.slot,
     formatTimeAgo(value.sealedAt, now),
-    set.state === 'expired'
-      ? `expired${set.isStillStored ? ', still stored' : ''}`
-      : `${value.verdict.status === 'proven' ? 'verified' : 'not verified'}${formatAbsentIdentitiesSuffix(value)}`,
-    formatBytes(getSetBytes(value)),
+    formatState(set),
+    formatSetSize(value),
     value.reason,
     set.signature ?? '',
   ];
+}
+
+function formatState(set: ReadableSet): string {
+  const { value } = set.manifest;
+  if (set.state === 'expired') return `expired${set.isStillStored ? ', still stored' : ''}`;
+  if (isDataGone(set)) return 'data is gone';
+  return `${value.verdict.status === 'proven' ? 'verified' : 'not verified'}${formatAbsentIdentitiesSuffix(value)}`;
+}
+
+/** The size in the vault, and where the rest is. */
+export function formatSetSize(manifest: Manifest): string {
+  const places = listPhysicalBackupIds(manifest).map((id) => (isPgBackRestId(id) ? 'pgBackRest' : 'snapshots'));
+  return [formatBytes(getSetBytes(manifest)), ...new Set(places)].join(' + ');
+}
+
+/** A place that is out of reach is named only once. */
+function formatPhysicalBackupProblems(sets: readonly ReadableSet[]): string[] {
+  const all = sets.flatMap(({ id, physical = [] }) =>
+    physical.map(({ level, text }) => ({ level, line: `${id}: ${text}` })),
+  );
+  const unknown = all.findLast(({ level }) => level === 'unknown');
+  return all.filter((each) => each.level === 'violation' || each === unknown).map(({ line }) => line);
 }
 
 /** A short note if the set has no identities. `show` gives the reason. */

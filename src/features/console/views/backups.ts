@@ -16,6 +16,7 @@ import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { previewRetention } from '../../status/plan/node-plan.ts';
+import { createPhysicalBackupVerifier } from '../../verify/physical-backups.ts';
 import type { CaptureJson, ViewData, ViewQuery } from '../contract.ts';
 import { describeRead, readNodeEvidence } from '../evidence.ts';
 import { toProblem } from '../service.ts';
@@ -35,11 +36,12 @@ export async function readBackups(reader: VaultReader, query: ViewQuery<'backups
   const newest = reader.nodes.find(({ name, isChain }) => name === node && !isChain)?.newest ?? 0;
   const from = Math.min(query.from ?? newest, newest);
   const evidence = await readNodeEvidence(reader, node);
+  const verifyPhysical = createPhysicalBackupVerifier(reader.ctx);
   const readRow = async (seq: number) => {
     try {
       const manifest = await readManifest(reader.vault, node, seq);
       if (manifest === undefined) throw new NoSuchKey(getManifestKey(node, seq));
-      return await summarizeBackup(reader, node, seq, manifest, evidence);
+      return await summarizeBackup(reader, node, seq, manifest, evidence, verifyPhysical);
     } catch (error) {
       if (!(error instanceof LedgerholdError) || error.kind === 'external') throw error;
       return { id: formatSetId(node, seq), seq, problem: toProblem(error) };
@@ -97,6 +99,7 @@ async function summarizeBackup(
   seq: number,
   manifest: StoredManifest,
   evidence: StoredEvidence,
+  verifyPhysical = createPhysicalBackupVerifier(reader.ctx),
 ) {
   const id = formatSetId(node, seq);
   const { slot, reason, sealedAt, verdict, components } = manifest.value;
@@ -105,6 +108,8 @@ async function summarizeBackup(
     readTombstone(reader.vault, node, seq),
     checkSignature(reader, manifest),
   ]);
+  const outside = tombstone === undefined ? await verifyPhysical(manifest.value) : [];
+  const gone = outside.find(({ level }) => level === 'violation');
   return {
     id,
     seq,
@@ -116,7 +121,9 @@ async function summarizeBackup(
     expiredBecause: tombstone?.value.reasons ?? null,
     lacksIdentities: getIdentitiesState(manifest.value)?.state === 'missing',
     signature,
-    read: describeRead(reader, evidence, { seq }, listDamage(evidence, { seq, files })),
+    read: gone
+      ? { state: 'bad' as const, text: gone.text }
+      : describeRead(reader, evidence, { seq }, listDamage(evidence, { seq, files })),
   };
 }
 

@@ -5,6 +5,7 @@ import { getSetBytes } from '../../../core/sets/chunks.ts';
 import { Manifest, Tombstone } from '../../../core/sets/manifest.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
 import type { Json } from '../../shared/json.ts';
+import { FindingJson } from '../../verify/finding-json.ts';
 import { HistoryFileJson, toHistoryFileJson } from '../history/json.ts';
 import type { ChainBackupDetails } from './chain-details.ts';
 import type { SetDetails } from './details.ts';
@@ -34,6 +35,8 @@ const SetJson = z.object({
   state: z.enum(['kept', 'expired']),
   /** Expired, but this vault still has its files. Only in a list. */
   isStillStored: z.literal(true).optional(),
+  /** Volume snapshots and pgBackRest backups that are gone (`violation`), or out of reach (`unknown`). Only in a list. */
+  findings: z.array(FindingJson).optional(),
   bytes: z.number(),
   components: z.array(z.string()),
   /** The manifest's SHA-256. */
@@ -77,6 +80,7 @@ export const ChainBackupDetailsJson = SetJson.omit({
   verdict: true,
   state: true,
   isStillStored: true,
+  findings: true,
   components: true,
   identities: true,
 }).extend({
@@ -103,7 +107,14 @@ function toListedSetJson(set: ListedSet): Json<typeof SetJson | typeof Unreadabl
   return { set: set.id, node, seq: Number(seq), state: set.state, error: set.fault.message };
 }
 
-function toSetJson({ id, manifest, state, isStillStored, signature }: ReadableSet): Json<typeof SetJson> {
+function toSetJson({
+  id,
+  manifest,
+  state,
+  isStillStored,
+  physical = [],
+  signature,
+}: ReadableSet): Json<typeof SetJson> {
   const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
   return {
     set: id,
@@ -116,6 +127,7 @@ function toSetJson({ id, manifest, state, isStillStored, signature }: ReadableSe
     verdict: verdict.status,
     state,
     ...(isStillStored && { isStillStored }),
+    ...(physical.length > 0 && { findings: physical }),
     bytes: getSetBytes(manifest.value),
     components: components.map(({ component }) => component),
     manifest: manifest.sha256,

@@ -1,3 +1,4 @@
+import type { Finding } from '../../../core/proof.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { memoize } from '../../../io/async/memoize.ts';
 import {
@@ -10,12 +11,15 @@ import {
 import { listKeptSeqs } from '../../../vault/sets/kept.ts';
 import { listObjectSizes } from '../../../vault/verify-size.ts';
 import type { VaultContext } from '../../shared/context.ts';
+import { createPhysicalBackupVerifier } from '../../verify/physical-backups.ts';
 import { checkSignaturesIfKeysGiven, type SignatureStatus } from './signatures.ts';
 
 export interface ReadableSet extends StoredSet {
   readonly state: 'kept' | 'expired';
   /** Expired, but this vault still has its files, as a second vault may. */
   readonly isStillStored?: true;
+  /** Its volume snapshots and pgBackRest backups that are gone, or could not be looked up. Only in a list. */
+  readonly physical?: readonly Finding[];
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
 }
@@ -39,7 +43,7 @@ interface SetListRequest {
   readonly kept?: boolean;
 }
 
-/** Lists the sets of one node, or of all. Verifies only their signatures, and only if public keys are given. */
+/** Lists the sets of one node, or of all. Looks for their physical backups, and verifies signatures if keys are given. */
 export async function listVaultSets(ctx: VaultContext, request: SetListRequest = {}): Promise<SetList> {
   const vault = await ctx.openVault();
   const stored: (StoredSet | UnreadableSet)[] = [];
@@ -49,11 +53,16 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
   }
   const signatures = await checkSignaturesIfKeysGiven(ctx, stored.filter(isReadable));
   const stillStored = await findStillStored(vault, stored.filter(isReadable));
+  const verifyPhysical = createPhysicalBackupVerifier(ctx);
+  const physical = new Map<StoredSet, Finding[]>();
+  for (const set of stored.filter(isReadable))
+    if (set.tombstone === undefined) physical.set(set, await verifyPhysical(set.manifest.value));
   const sets = stored.map((set): ListedSet => {
     if (isReadable(set))
       return {
         ...addExpiryStateAndSignature(set, signatures?.get(set.id)),
         ...(stillStored.has(set) && { isStillStored: true }),
+        physical: physical.get(set) ?? [],
       };
     return { ...set, state: set.fault.kind === 'violation' ? 'damaged' : 'unreadable' };
   });
@@ -84,5 +93,10 @@ export const addExpiryStateAndSignature = (set: StoredSet, signature: SignatureS
   signature,
 });
 
+export const isDataGone = ({ physical = [] }: ReadableSet): boolean =>
+  physical.some(({ level }) => level === 'violation');
+
 const isDamagedOrBadlySigned = (set: ListedSet): boolean =>
-  'fault' in set ? set.state === 'damaged' : set.signature === 'wrong' || set.signature === 'missing';
+  'fault' in set
+    ? set.state === 'damaged'
+    : isDataGone(set) || set.signature === 'wrong' || set.signature === 'missing';

@@ -174,10 +174,8 @@ nodes:
     expect(await cli('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
     const [snapshot = ''] = await snapshots();
     await rename(inCluster(`snapshots/${snapshot}`), inCluster('lost'));
-    expect(await cli('verify', '--deep')).toMatchObject({
-      exit: 1,
-      json: { sets: [{ findings: [{ code: 'VOLUME_GONE' }] }] },
-    });
+    for (const args of [['verify', '--deep'], ['verify'], ['list']])
+      expect(await cli(...args)).toMatchObject({ exit: 1, json: { sets: [{ findings: [{ code: 'VOLUME_GONE' }] }] } });
     await rename(inCluster('lost'), inCluster(`snapshots/${snapshot}`));
     const without = await runCli(['verify', '--deep', '--json'], { cwd: folder, env: { ...env(), PATH: '/nowhere' } });
     expect([without.exit, without.json()]).toMatchObject([3, { sets: [{ findings: [{ code: 'VOLUME_UNSEEN' }] }] }]);
@@ -222,11 +220,19 @@ nodes:
       json: { code: 'RESTORED' },
     });
     expect(await queryValue(server.url('sequencer'), 'SELECT max(height) AS value FROM seq_block_height')).toBe('1000');
-    expect(await cli('restore', 'plan', '--only', 'participant', '--out', 'only.json')).toMatchObject({ exit: 0 });
-    expect(await cli('restore', 'apply', 'only.json', '--fenced')).toMatchObject({
-      exit: 0,
-      json: { code: 'RESTORED' },
+    // The sequencer is dumped, but from the same server.
+    expect(await cli('restore', 'plan', '--only', 'participant')).toMatchObject({
+      exit: 5,
+      json: { code: 'VOLUME_SHARED' },
     });
+    const neighbour =
+      '  - { name: node-2, protocol: canton, components: { participant: { postgres: { url: { env: SEQUENCER } } } } }';
+    await writeFile(
+      join(folder, 'shared.yaml'),
+      `${await readFile(join(folder, 'ledgerhold.yaml'), 'utf8')}${neighbour}\n`,
+    );
+    const shared = await cli('restore', 'plan', '--node', 'node-1', '--config', 'shared.yaml', '--out', 'shared.json');
+    expect((shared.json['plan'] as RestorePlan).deployment.stop[0]?.run).toMatch(/^# stop node-2/);
     expect(JSON.parse(await readFile(join(folder, 'participant-claim-1.json'), 'utf8')).kind).toBe(
       'PersistentVolumeClaim',
     );

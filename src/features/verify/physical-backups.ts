@@ -1,0 +1,64 @@
+import { LedgerholdError } from '../../core/errors.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { getPhysicalBackupId, isPgBackRestId } from '../../core/sets/pgbackrest.ts';
+import { getLocation, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import type { VaultContext } from '../shared/context.ts';
+import { openPhysicalBackupJanitors } from '../shared/pgbackrest.ts';
+
+/** What one place has, or why that is not known. */
+type Answer = VolumeListing | string;
+
+/**
+ * Creates a function that checks that a set's volume snapshots and pgBackRest backups still exist. It lists each node's
+ * only once. The vault has only their names, so the result is `unknown` without a config that says where they are.
+ */
+export function createPhysicalBackupVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
+  const list = memoize((key: string) => {
+    const [network = '', node = ''] = key.split('/');
+    return listPlaces(ctx, network, node).catch((error: unknown) => [getReason(error)]);
+  });
+  return async (set) => {
+    const needed = Map.groupBy(set.components, ({ component }) => getPhysicalBackupId(set, component));
+    needed.delete(undefined);
+    if (needed.size === 0) return [];
+    const answers = await list(`${set.network}/${set.node}`);
+    return [...needed].flatMap(
+      ([id = '', parts]) => findProblem(id, parts.map(({ component }) => component).join(' and '), answers) ?? [],
+    );
+  };
+}
+
+/** A place that fails does not hide what the others have lost. */
+async function listPlaces(ctx: VaultContext, network: string, node: string): Promise<Answer[]> {
+  const config = ctx.findConfig()?.config;
+  if (config?.network !== network) return ['there is no config of its network'];
+  const janitors = await openPhysicalBackupJanitors(ctx, config, node);
+  return Promise.all([...janitors.values()].map((each) => each.list(node).catch(getReason)));
+}
+
+function getReason(error: unknown): string {
+  if (error instanceof LedgerholdError) return error.message;
+  throw error;
+}
+
+function findProblem(id: string, names: string, answers: readonly Answer[]): Finding | undefined {
+  const listing = answers.filter((each) => typeof each !== 'string').find((each) => wasLocationListed(each, id));
+  if (listing === undefined) {
+    const reason = answers.find((each) => typeof each === 'string') ?? `the config does not name ${getLocation(id)}`;
+    const text = `cannot check whether ${id}, which has ${names}, still exists: ${reason}`;
+    return { level: 'unknown', code: isPgBackRestId(id) ? 'SNAPSHOT_UNSEEN' : 'VOLUME_UNSEEN', about: id, text };
+  }
+  const found = listing.snapshots.find((each) => each.id === id);
+  if (found?.isReady === true) return undefined;
+  if (isPgBackRestId(id)) {
+    const text = `${id}, the backup of ${names}, or one that it depends on, has expired or vanished`;
+    return createViolation('SNAPSHOT_MISSING', id, text);
+  }
+  const text =
+    found === undefined
+      ? `the volume snapshot ${id} is gone, and with it ${names}`
+      : `no volume can be made from the volume snapshot ${id}, which has ${names}`;
+  return createViolation('VOLUME_GONE', id, text);
+}
