@@ -24,10 +24,11 @@ const GROWING_TABLES = [
 const COPIES_PER_GIGABYTE = 1900;
 
 /** In each copy, offsets and times move on, ids get a new beginning, and half of each payload is random. */
-const buildCopySql = (copies: number): string => `
+const buildCopySql = (first: number, last: number): string => `
   CREATE FUNCTION pg_temp.noise(size int) RETURNS bytea LANGUAGE sql AS $$
     SELECT substr(string_agg(sha512(float8send(random())), ''), 1, size) FROM generate_series(0, size / 64) $$;
-  SELECT format('INSERT INTO %s OVERRIDING SYSTEM VALUE SELECT %s FROM generate_series(1, ${copies}) n, %1$s ORDER BY n',
+  SELECT format('INSERT INTO %s OVERRIDING SYSTEM VALUE SELECT %s FROM generate_series(${first}, ${last}) n, %1$s
+      WHERE xmin = (SELECT xmin FROM %1$s WHERE ctid = ''(0,1)'') ORDER BY n',
     attrelid::regclass, string_agg(format(CASE
       WHEN atttypid = 'bigint'::regtype THEN '%I + n * 1000000000::bigint'
       WHEN atttypid = 'bytea'::regtype THEN 'overlay(%1$I PLACING pg_temp.noise(length(%1$I) / 2) FROM 1)'
@@ -40,7 +41,12 @@ const buildCopySql = (copies: number): string => `
 /** Fills an empty database with the recorded dump of a Canton participant, and repeats its transactions. */
 export function fillCantonDatabase(tools: string, url: string, recordedDump: string, gigabytes: number): void {
   execFileSync(join(tools, 'pg_restore'), ['--no-owner', '--no-privileges', `--dbname=${url}`, recordedDump]);
-  const input = buildCopySql(Math.ceil(gigabytes * COPIES_PER_GIGABYTE));
+  growCantonDatabase(tools, url, 0, gigabytes);
+}
+
+/** Adds transactions until a database of `from` gigabytes has `to`. */
+export function growCantonDatabase(tools: string, url: string, from: number, to: number): void {
+  const input = buildCopySql(Math.ceil(from * COPIES_PER_GIGABYTE) + 1, Math.ceil(to * COPIES_PER_GIGABYTE));
   execFileSync(join(tools, 'psql'), ['-Xq', '--set=ON_ERROR_STOP=1', url], { input });
 }
 
