@@ -1,24 +1,37 @@
 import { listDeletionRefusals } from '../../src/core/deletion-gate.ts';
+import { findRestoreTest } from '../../src/core/evidence/queries.ts';
 import { getRecipients } from '../../src/core/evidence/recipients.ts';
+import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evidence/record.ts';
+import { parseSetSeq } from '../../src/core/names.ts';
+import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { formatBackup, type StoredCopy } from '../../src/core/snapshots/copy-retention.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
+import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts';
 import { readVaultFormat } from '../../src/vault/format.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import { readActiveHolds } from '../../src/vault/sets/holds.ts';
 
 type Copy = StoredCopy | CopiedFiles;
 
+interface Request {
+  readonly vault: Vault;
+  readonly network: string;
+  readonly now: Date;
+  /** Applies the policy to some of the copies. */
+  readonly selectExpired: (copies: readonly Copy[]) => readonly Copy[];
+}
+
 /**
- * Lists the backups that stay whatever the policy says: those that are pinned, on hold or unknown in this vault, and
- * those that the deletion gate refuses. Rejects with `ForeignVault`.
+ * Lists the backups that stay whatever other copies have arrived: those that are pinned, on hold or unknown in this vault,
+ * that the deletion gate refuses, or that the policy keeps among their node's usable backups. Rejects with `ForeignVault`.
  */
 export async function listProtectedBackups(
   copies: readonly Copy[],
-  { vault, network, now }: { readonly vault: Vault; readonly network: string; readonly now: Date },
+  { vault, network, now, selectExpired }: Request,
 ): Promise<ReadonlySet<string>> {
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network, role: 'second' } as const;
   const found = new Set<string>();
@@ -29,19 +42,47 @@ export async function listProtectedBackups(
         const manifest = (await readManifest(vault, node, seq))?.value;
         return {
           seq,
+          parts,
           isPinned: manifest?.reason !== 'schedule' && manifest?.reason !== 'manual',
           isWhole: manifest !== undefined && hasAllParts(manifest, parts),
           isVerified: manifest?.verdict.status === 'proven',
+          hasIdentities: manifest !== undefined && getIdentitiesState(manifest)?.state === 'held',
           recipients: manifest && getRecipients(manifest),
         };
       },
     );
-    const refusals = listDeletionRefusals({ network, store, backups });
+    const evidence = await readOwnTests(vault, node);
+    const refusals = listDeletionRefusals({ network, store, backups, evidence });
     const holds = await readActiveHolds(vault, node, now);
-    for (const { seq, isPinned } of backups)
-      if (isPinned || holds.has(seq) || refusals.has(seq)) found.add(formatBackup({ node, seq }));
+    // Files that arrive without their snapshots, or backups of other nodes, must not age what can be restored.
+    const usable = backups
+      .filter(({ seq, isWhole, isVerified }) => isWhole && isVerified && !findRestoreTest(evidence, seq)?.failure)
+      .sort((a, b) => b.seq - a.seq);
+    const expired = new Set(selectExpired(usable.flatMap(({ parts }) => parts)).map(({ seq }) => seq));
+    const withIdentities = usable.find(({ hasIdentities }) => hasIdentities);
+    const kept = [
+      ...backups.filter(({ seq, isPinned }) => isPinned || holds.has(seq) || refusals.has(seq)),
+      ...usable.filter((backup) => backup === withIdentities || !expired.has(backup.seq)),
+    ];
+    for (const { seq } of kept) found.add(formatBackup({ node, seq }));
   }
   return found;
+}
+
+/** The newest result of this account's restore tests for each backup, oldest first. */
+async function readOwnTests(vault: Vault, node: string): Promise<Evidence> {
+  const tests = new Map<number, RestoreTest>();
+  for await (const { record } of readCopyDrillsNewestFirst(vault, node)) {
+    if (record === undefined) continue;
+    const seq = parseSetSeq(record.set);
+    const test = {
+      seq,
+      at: record.endedAt,
+      ...(record.outcome === 'failed' && { failure: 'its restore test failed' }),
+    };
+    if (!tests.has(seq)) tests.set(seq, test);
+  }
+  return { ...NO_EVIDENCE, restores: [...tests.values()].reverse() };
 }
 
 function hasAllParts({ components }: Manifest, parts: readonly Copy[]): boolean {

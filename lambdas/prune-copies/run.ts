@@ -35,8 +35,11 @@ export async function run(
   for (const node of await listVaultSubfolderNames(vault))
     files.push(...(await listCopiedFiles(vault, node, chosenAt)));
   const all = [...snapshots, ...files];
-  const expired = selectExpiredCopies(all, policy.keep, createCalendar(policy.timeZone), clock.now());
-  const spared = await listProtectedBackups(all, { vault, network, now: clock.now() });
+  const now = clock.now();
+  const selectExpired = (among: Readonly<typeof all>) =>
+    selectExpiredCopies(among, policy.keep, createCalendar(policy.timeZone), now);
+  const expired = selectExpired(all);
+  const spared = await listProtectedBackups(all, { vault, network, now, selectExpired });
   const count = { removed: 0, removedFiles: 0 };
   for (const [backup, parts] of Map.groupBy(expired, formatBackup)) {
     if (spared.has(backup)) continue;

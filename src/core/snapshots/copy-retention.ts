@@ -81,7 +81,7 @@ export const formatBackup = ({ node, seq }: Pick<BackupCopy, 'node' | 'seq'>): s
 
 /**
  * Each database keeps its own copies. Days and weeks count if any database has a copy in them: a replaced database ages
- * out, and nothing does while no copies arrive.
+ * out. So does one whose copies have stopped, which the caller must protect.
  */
 function selectKeptCopies(
   copies: readonly BackupCopy[],

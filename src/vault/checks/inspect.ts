@@ -9,9 +9,10 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
+import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { readEvidence } from '../evidence.ts';
 import { readRecordedSchedule } from '../schedules.ts';
-import { findNewestCopyDrill, readNewestDrill, type StoredDrill } from '../sets/drills.ts';
+import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
 import type { Trust } from '../trust.ts';
@@ -77,7 +78,8 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   const readCopyDrill = memoize(async (name: string) => {
     const isConfigured = nodes.some(({ schedule }) => schedule !== undefined);
     const mayBeCopy = !isConfigured && (await readStoredEvidence(name)).restores.length === 0;
-    return mayBeCopy ? findNewestCopyDrill(vault, name) : undefined;
+    if (mayBeCopy) for await (const newest of readCopyDrillsNewestFirst(vault, name)) return newest;
+    return undefined;
   });
   const readDrill = memoize(
     async (name: string) => (await readCopyDrill(name)) ?? readNewestDrill(vault, name, await readTrust()),

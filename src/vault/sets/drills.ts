@@ -1,10 +1,10 @@
 import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
-import { CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
+import { type CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putDocumentIfAbsent, putSigned, readDocument } from '../documents.ts';
+import { putSigned, readDocument } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
-import { getCopyDrillLog, getDrillKey, getDrillsPrefix } from '../layout.ts';
+import { getDrillKey, getDrillsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -25,26 +25,6 @@ export async function recordDrill(
   const clock = { now: () => new Date(endedAt) };
   await recordResults({ vault, network, trust, signer, clock, by: 'restore test' }, node, toRestoreResults(drill));
   return getDrillKey(node, n);
-}
-
-/** Stores the second account's test in its vault. The numbers of `drills/` belong to the first vault. Resolves to its key. */
-export async function recordCopyDrill(second: Vault, drill: CopyDrillRecord): Promise<string> {
-  const log = getCopyDrillLog(drill.node);
-  let n = (await findNewestNumber(second, log)) + 1;
-  while (!(await putDocumentIfAbsent(second, log.keyOf(n), drill)).won) n += 1;
-  return log.keyOf(n);
-}
-
-/** The newest such test that has passed or failed. */
-export async function findNewestCopyDrill(vault: Vault, node: string): Promise<StoredDrill | undefined> {
-  const log = getCopyDrillLog(node);
-  const newest = await findNewestNumber(vault, log);
-  for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
-    const key = log.keyOf(n);
-    const record = (await readOrAddFinding([], key, () => readDocument(vault, key, CopyDrillRecord)))?.value;
-    if (record?.outcome !== 'unknown') return { key, record };
-  }
-  return undefined;
 }
 
 const findNewestDrillNumber = (vault: Vault, node: string): Promise<number> =>

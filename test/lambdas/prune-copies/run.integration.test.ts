@@ -3,8 +3,10 @@ import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
 import { run as watchCopies } from '../../../lambdas/watch-copies/run.ts';
 import { createCopyStore } from '../../../src/aws/snapshots/copy-store.ts';
 import { NodeName } from '../../../src/core/names.ts';
+import { CopyDrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
+import { recordCopyDrill } from '../../../src/vault/copies/copy-drills.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
@@ -131,6 +133,30 @@ describe('retention in the second account', () => {
     snapshots.delete([...snapshots.keys()][1] ?? '');
     clusterSnapshots.delete([...clusterSnapshots.keys()][2] ?? '');
     expect(await prune()).toMatchObject({ removed: 0 });
+  });
+
+  test('retention in the second account deletes no snapshot copy while only files arrive', async () => {
+    await liveDays('manual', 'manual', 'manual');
+    for (let late = 0; late < 3; late++) {
+      fixture.pass(5 * DAY);
+      await takeBackup();
+      await copyFiles();
+    }
+    fixture.pass(DAY);
+    expect(await prune({ keepLast: 3 })).toMatchObject({ removed: 0 });
+    expect(await prune({ daily: 3 })).toMatchObject({ removed: 0 });
+    expect(await prune({ daily: 2 })).toMatchObject({ removed: 2 });
+  });
+
+  test('retention in the second account keeps the copy that passed its test, and does not count one that failed', async () => {
+    await liveDays('manual', 'manual', 'manual', 'manual');
+    const at = fixture.now().toISOString();
+    const about = { format: 'ledgerhold/drill/1', network: 'toy-net', node: 'toy-1', manifest: 'a'.repeat(64) };
+    const times = { startedAt: at, endedAt: at, steps: [], rtoMilliseconds: 1 };
+    for (const [set, outcome] of Object.entries({ 'toy-1/1': 'passed', 'toy-1/4': 'failed' }))
+      await recordCopyDrill(fixture.second, CopyDrillRecord.parse({ ...about, ...times, set, outcome }));
+    await prune();
+    expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/3', 'toy-1/4']);
   });
 
   test('retention in the second account deletes files only when both retentions allow it, and they are not copied again', async () => {
