@@ -11,7 +11,6 @@ export const REHEARSAL_GROUPS = [
   ],
   [
     'emulators/runbooks.slow',
-    'emulators/region-lost.slow',
     'acceptance/bad-database.slow',
     'emulators/redeploy-second-vault.slow',
     'acceptance/postgres-versions.slow',

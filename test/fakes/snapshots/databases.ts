@@ -297,8 +297,9 @@ function parseInstanceParams(params: Params): DBInstance {
   };
 }
 
+/** An empty list arrives as an empty string. */
 const parseSecurityGroups = (params: Params) =>
-  ((params['VpcSecurityGroupIds'] ?? []) as readonly string[]).map((id) => ({ VpcSecurityGroupId: id }));
+  Array.from((params['VpcSecurityGroupIds'] ?? []) as readonly string[], (id) => ({ VpcSecurityGroupId: id }));
 
 const getOptionalParam = (params: Params, name: string): string | undefined =>
   name in params ? requireParam(params, name) : undefined;

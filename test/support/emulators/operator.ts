@@ -11,17 +11,18 @@ import type { Ministack } from './ministack.ts';
 /** All that the command has a client for, so that no call leaves this machine. */
 const SERVICES = ['CLOUDFORMATION', 'CLOUDWATCH', 'EC2', 'IAM', 'KMS', 'RDS', 'S3', 'SECRETS_MANAGER', 'SFN', 'STS'];
 
-/** Runs `ledgerhold … --json` beside the deployed config, as the account's root. */
-export function runLedgerhold({ home, env }: Ministack, ...args: readonly string[]): Promise<ProgramResult> {
+/** The variables with which the command line reaches the emulator, as the account's root. */
+export function getCliEnvironment({ env }: Ministack): NodeJS.ProcessEnv {
   const { AWS_ENDPOINT_URL: endpoint, ...others } = env;
   const services = SERVICES.map((name) => [`AWS_ENDPOINT_URL_${name}`, endpoint]);
-  return waitForResult(
-    spawn(process.execPath, [PROGRAM, ...args, '--json'], {
-      cwd: home,
-      env: { ...others, ...Object.fromEntries(services), NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
-    }),
-  );
+  return { ...others, ...Object.fromEntries(services), NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] };
 }
+
+/** Runs `ledgerhold … --json` beside the deployed config. */
+export const runLedgerhold = (ministack: Ministack, ...args: readonly string[]): Promise<ProgramResult> =>
+  waitForResult(
+    spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: ministack.home, env: getCliEnvironment(ministack) }),
+  );
 
 /** Removes stacks with the commands of `docs/deploy.md`. */
 export async function removeStacks({ env }: Ministack, app: DeployedApp, names: readonly string[]): Promise<void> {

@@ -1,0 +1,299 @@
+import { copyFile, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { KMSClient } from '@aws-sdk/client-kms';
+import { RDSClient } from '@aws-sdk/client-rds';
+import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { SFNClient } from '@aws-sdk/client-sfn';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { parse, parseDocument } from 'yaml';
+import { run as storeConfig } from '../../lambdas/store-config/run.ts';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { findAnvilBinary } from '../../src/cli/demo/network/anvil.ts';
+import { type DemoChain, startDemoChain } from '../../src/cli/demo/network/chain.ts';
+import { CONFIG_OUTPUT, getBackupMachineName, getSecondVaultKeyAlias } from '../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../src/core/executions.ts';
+import { toInstant } from '../../src/core/names.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { startThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { copyMissingVaultObjects } from '../../src/vault/copies/copy-vault.ts';
+import { createFakeRds, type FakeRds } from '../fakes/snapshots/rds.ts';
+import { holdStatus } from '../fakes/snapshots/state.ts';
+import { findGeth } from '../support/chain/geth.ts';
+import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
+import { runStateMachine } from '../support/emulators/deployed-app.ts';
+import { buildRunRequest, createDatabase } from '../support/emulators/deployed-network.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
+import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
+import { encryptBucket } from '../support/emulators/operator.ts';
+import { destroySite, findPrinted, openSite, type Site } from '../support/emulators/site.ts';
+import { copySnapshotsBetweenFakes } from '../support/restore/lost-region.ts';
+
+/** Where the second vault of each story is. */
+const PLACES = {
+  region: { account: ACCOUNT, region: 'eu-west-1' },
+  account: { account: '222222222222', region: REGION },
+  key: { account: '333333333333', region: 'eu-west-1' },
+};
+type Story = keyof typeof PLACES;
+const DATABASES = ['acme-participant', 'acme-mediator'];
+const clock = { now: () => new Date() };
+/** Marks the config that the thief has signed. */
+const THIEFS_ZONE = 'Pacific/Fiji';
+
+interface Second {
+  /** The folder from which its stack was deployed. */
+  readonly owner: Site;
+  /** The empty folder in which the recovery starts. */
+  readonly site: Site;
+  readonly s3: object;
+  readonly vault: Vault;
+  readonly address: string;
+  readonly rds: FakeRds;
+  readonly rdsOrigin: string;
+}
+
+async function deploy(site: Site, config: object, ...stacks: string[]) {
+  await site.cdk(['bootstrap', `aws://${site.place.account}/${site.place.region}`], JSON.stringify(config));
+  return site.cdk(['deploy', ...stacks]);
+}
+
+/**
+ * The stories of `docs/region-lost.md`. They share the first deployment, and each has its own second vault. The emulator
+ * can neither write across accounts nor copy or restore RDS snapshots. So the test calls the code of the copy workflow
+ * itself, and a fake RDS has the copies and restores them.
+ */
+describeWithEmulator('ministack', 'a network whose first buckets, keys and secrets are gone', (python) => {
+  const stops: (() => unknown)[] = [];
+  let seconds: Record<Story, Second>;
+  let fixture: CliFixture;
+  let chain: DemoChain;
+  let oldSecret: string;
+  let oldKey: string;
+  let theft: string;
+  let queue: Promise<unknown> = Promise.resolve();
+
+  async function createSecret({ connection }: Site): Promise<string> {
+    const command = new CreateSecretCommand({ Name: 'validator', SecretString: fixture.secret });
+    return (await new SecretsManagerClient(connection).send(command)).ARN ?? '';
+  }
+
+  /** Runs the deployed workflow as its schedule does, but with short waits. */
+  async function backUpSnapshots(site: Site, databases: readonly string[], slot: string) {
+    for (const name of databases) await createDatabase(new RDSClient(site.connection), name);
+    const sfn = new SFNClient(site.connection);
+    const machine = buildStateMachineArn(site.place, getBackupMachineName('acme'));
+    const result = await runStateMachine(sfn, machine, { run: buildRunRequest(slot) });
+    expect(result).toEqual({ status: 'SUCCEEDED' });
+  }
+
+  async function buildFirstConfig(first: Site) {
+    const genesis = join(first.home, 'genesis.json');
+    const binary = findAnvilBinary(import.meta.url) ?? '';
+    chain = await startDemoChain({ binary, genesis });
+    stops.push(chain.stop);
+    await chain.grow(30);
+    oldSecret = await createSecret(first);
+    const config = parse(fixture.yaml.replace('env: VALIDATOR_SECRET', `secretsManager: '${oldSecret}'`));
+    config.nodes.push(
+      {
+        name: 'chain',
+        protocol: 'ethereum',
+        client: 'geth',
+        enabled: true,
+        monitor: { rpc: chain.monitor.url },
+        validators: chain.validators.map(({ name, url }) => ({ name, rpc: url })),
+        restore: { genesis, binary: findGeth('1.17.8') },
+      },
+      {
+        name: 'synchronizer-1',
+        protocol: 'canton',
+        components: { participant: { rds: DATABASES[0] }, mediator: { rds: DATABASES[1] } },
+      },
+    );
+    const otherRegion = { subnetGroups: { default: 'there' } };
+    return { ...config, aws: first.place, restore: { otherRegion } };
+  }
+
+  /** Deploys the stack of a story's second vault, and opens an empty folder in its account. */
+  async function deploySecondVault(emulator: Ministack, story: Story, config: object): Promise<Second> {
+    const place = PLACES[story];
+    const s3 = { bucket: `acme-${story}`, prefix: 'acme', ...place };
+    const owner = await openSite(emulator, `${story}-stack`, place);
+    await deploy(owner, { ...config, secondVault: { s3 } }, 'Ledgerhold-acme-Second', '--exclusively');
+    await encryptBucket(owner, s3.bucket, getSecondVaultKeyAlias('acme'));
+    const site = await openSite(emulator, story, place);
+    for (const { home } of [owner, site])
+      await copyFile(join(fixture.folder, 'identity.txt'), join(home, 'identity.txt'));
+    const rds = createFakeRds({ ...clock, ...place });
+    rds.onCall(() => {
+      for (const each of rds.state.instances.values()) each.course = holdStatus('available');
+      return undefined;
+    });
+    const server = await rds.serve();
+    stops.push(() => server[Symbol.asyncDispose]());
+    const address = `s3://${s3.bucket}/acme?region=${place.region}`;
+    return {
+      owner,
+      site,
+      s3,
+      vault: createS3Vault({ client: site.s3, ...s3 }),
+      address,
+      rds,
+      rdsOrigin: server.origin,
+    };
+  }
+
+  async function backUpFirstAccount(first: Site) {
+    await first.run('ledgerhold init --outputs outputs.json');
+    await backUpSnapshots(first, DATABASES, '2026-11-01T00:00:00Z');
+    await first.run('ledgerhold backup --node chain');
+    await first.run('ledgerhold backup --node validator-1');
+  }
+
+  beforeAll(async () => {
+    const [emulator, started] = await Promise.all([startMinistack(python), startCliFixture({ megabytes: 1 })]);
+    fixture = started;
+    stops.push(fixture.stop, emulator.stop);
+    await fixture.network.halt();
+    const first = await openSite(emulator, 'first', { account: ACCOUNT, region: REGION });
+    Object.assign(first.variables, fixture.env);
+    const config = await buildFirstConfig(first);
+    const app = await deploy(first, config, '--all');
+    const [region, account, key] = await Promise.all([
+      deploySecondVault(emulator, 'region', config),
+      deploySecondVault(emulator, 'account', config),
+      deploySecondVault(emulator, 'key', config),
+      backUpFirstAccount(first),
+    ]);
+    seconds = { region, account, key };
+
+    const published = JSON.parse(await app.output(CONFIG_OUTPUT));
+    const vault = createS3Vault({ client: first.s3, ...published.vault.s3 });
+    const signer = createKmsSigner(new KMSClient(first.connection), published.signing.kms);
+    oldKey = await signer.fingerprint();
+    const store = ({ s3, vault: second }: Second, document: typeof published) =>
+      storeConfig({ config: { ...document, secondVault: { s3 } }, omitted: [] }, { vault: second, clock, signer });
+    const here = createFakeRds(clock);
+    for (const name of DATABASES) here.addInstance(name);
+    for (const second of Object.values(seconds)) {
+      second.rds.state.elsewhere.push(here.state);
+      await copyMissingVaultObjects(vault, second.vault);
+      await copySnapshotsBetweenFakes({ here, there: second.rds, vault, second: second.vault });
+      await store(second, published);
+    }
+
+    // S3 dates writes in whole seconds.
+    await setTimeout(1100);
+    theft = toInstant(new Date(Math.floor(Date.now() / 1000) * 1000));
+    // Its key and secret must be found by their ARNs, whatever the default Region is.
+    await first.run('ledgerhold backup --node validator-1', { env: { AWS_REGION: 'us-east-1' } });
+    for (const second of Object.values(seconds)) await copyMissingVaultObjects(vault, second.vault);
+    await store(key, { ...published, timeZone: THIEFS_ZONE });
+    await chain.grow(40);
+    expect(await destroySite(first)).toEqual({ buckets: 2, keys: 4, secrets: 1 });
+  }, 1_800_000);
+  afterAll(() => Promise.all(stops.map((stop) => stop())));
+
+  /** Writes the config from the second vault, and replaces the secret that it lists. Resolves to the printed steps. */
+  async function fetchConfig(site: Site, address: string): Promise<string> {
+    const steps = await site.run(`ledgerhold init --vault '${address}' --public-key ${oldKey} --identity identity.txt`);
+    expect(steps).toMatch(/Replace these .*clientSecret/);
+    const secret = await createSecret(site);
+    await site.editConfig((text) => text.replace(oldSecret, secret));
+    return steps;
+  }
+
+  /** Restores all nodes by the printed commands. Resolves to the plan of the validator. */
+  async function restoreNodes(story: Story, steps: string): Promise<string> {
+    const { site, rds, rdsOrigin } = seconds[story];
+    const server = await startThrowawayPostgres();
+    stops.push(() => server.stop());
+    for (const name of ['VALIDATOR_DB_URL', 'PARTICIPANT_DB_URL'])
+      site.variables[name] = server.url(new URL(fixture.env[name] ?? '').pathname.slice(1));
+    const restore = async (node: string, { status = 0, env = {} } = {}) => {
+      const plan = await site.run(findPrinted(steps, /restore plan/).replace('NAME', node), { env });
+      return plan + (await site.run(findPrinted(plan, /restore apply(?!.*dry-run)/), { status, env }));
+    };
+    const validator = await restore('validator-1');
+    expect(validator).toContain('validator-1 is restored');
+    await site.run(findPrinted(validator, /--only identities/).replace('FILE', 'identities.json'));
+    expect(JSON.parse(await readFile(join(site.home, 'identities.json'), 'utf8')).keys).not.toHaveLength(0);
+    expect(await restore('chain')).toMatch(/chain is restored from chain\/1 .*\n +head +28,/);
+    // 3: the fake's databases have no positions to check.
+    await restore('synchronizer-1', { status: 3, env: { AWS_ENDPOINT_URL_RDS: rdsOrigin } });
+    const restored = [...rds.state.instances.keys()];
+    expect(restored).toHaveLength(2);
+    for (const old of DATABASES)
+      await site.editConfig((text) => text.replace(old, restored.find((name) => name.startsWith(old)) ?? ''));
+    return validator;
+  }
+
+  /** Deploys by the printed command, and backs up all nodes. Resolves to the vault's URL and the new backups. */
+  async function deployAndBackUp(story: Story, steps: string) {
+    const { site, rds } = seconds[story];
+    expect(findPrinted(steps, /^npx/)).toBe('npx cdk deploy --all --outputs-file outputs.json');
+    const app = await site.cdk(['deploy', '--all']);
+    if (steps.includes('init --outputs')) await site.run(findPrinted(steps, /init --outputs/));
+    await backUpSnapshots(site, [...rds.state.instances.keys()], '2026-11-02T00:00:00Z');
+    const exported = JSON.parse(await site.run('ledgerhold backup --node chain --json 2>/dev/null'));
+    expect(exported).toMatchObject({ head: { number: 38 } });
+    const dumped = await site.run('ledgerhold backup --node validator-1');
+    await site.run('ledgerhold verify --all');
+    return { vault: await app.output('Vault'), chain: exported.seq, validator: /validator-1\/\d/.exec(dumped)?.[0] };
+  }
+
+  /** One story at a time, because the emulator kills a running Lambda when another account creates one of its name. */
+  function backUpAgain(story: Story, steps: string) {
+    const result = queue.then(() => deployAndBackUp(story, steps));
+    queue = result.catch(() => undefined);
+    return result;
+  }
+
+  /** The five commands, for a second vault that can be trusted. */
+  async function continueInSecondVault(story: Story) {
+    const { site, address } = seconds[story];
+    const steps = await fetchConfig(site, address);
+    expect(await restoreNodes(story, steps)).toContain('validator-1/2');
+    expect(await site.run(findPrinted(steps, /take-over/))).toContain('Deleted the stack Ledgerhold-acme-Second');
+    const vault = `s3://acme-${story}/acme`;
+    expect(await backUpAgain(story, steps)).toEqual({ vault, chain: 2, validator: 'validator-1/3' });
+  }
+
+  test.concurrent('lost Region: backups are restored and go on in another one, beside the old IAM roles', async () => {
+    await continueInSecondVault('region');
+    expect(parse(await seconds.region.site.readConfig()).aws).toMatchObject({ ...PLACES.region, regionInNames: true });
+  }, 1_800_000);
+
+  test.concurrent('lost account: the second one tests its copies alone, restores them, and takes over', async () => {
+    const { owner, address } = seconds.account;
+    const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
+    const tested = await owner.run(`ledgerhold restore test --node validator-1 ${access}`);
+    expect(tested).toContain('Recorded as copy-drills/validator-1/00000001.json');
+    await continueInSecondVault('account');
+  }, 1_800_000);
+
+  test.concurrent('stolen key: only what was stored before the theft is restored, and backups go to a new vault', async () => {
+    const { site, address } = seconds.key;
+    const steps = await fetchConfig(site, `${address}&asOf=${theft}`);
+    expect(await site.readConfig()).not.toContain(THIEFS_ZONE);
+    const next = await site.run(findPrinted(steps, /take-over/));
+    expect(next).toContain('Deleted the stack Ledgerhold-acme-Second');
+    const plan = await restoreNodes('key', steps);
+    expect(plan).toContain('validator-1/1');
+    expect(plan).not.toContain('validator-1/2');
+    expect(await site.run('ledgerhold init --retained', { status: 5 })).toContain('read as of');
+    expect(await site.readConfig()).not.toContain(oldKey);
+    // Even if the operator lists the stolen key, the new vault must not trust it.
+    await site.editConfig((text) => {
+      const document = parseDocument(text);
+      document.setIn(['signing', 'earlier'], [oldKey]);
+      return document.toString();
+    });
+    const vault = expect.stringMatching(/^s3:\/\/ledgerhold-acme-/);
+    expect(await backUpAgain('key', next)).toEqual({ vault, chain: 1, validator: 'validator-1/1' });
+    expect(await site.readConfig()).not.toContain(oldKey);
+    expect(await readFile(join(site.home, 'outputs.json'), 'utf8')).not.toContain(oldKey);
+  }, 1_800_000);
+});
