@@ -32,6 +32,8 @@ export interface Store {
    * before is tested again. Rejects with `FolderTaken`, `VaultUnfit` or `VaultUnavailable`.
    */
   probe(retest: boolean): Promise<boolean>;
+  /** Whether deleted backups stay as versions that never expire. False if that cannot be seen. */
+  hasEndlessVersions?(): Promise<boolean>;
 }
 
 export type StoreOpener<Settings> = (settings: Settings, sources: StoreSources) => Store;

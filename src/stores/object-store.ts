@@ -9,6 +9,7 @@ import { clampToHalfOpenRange, readSmallObject } from '../vault/get-small.ts';
 import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/keys.ts';
 import type { BucketSettings } from './address.ts';
 import type { Store } from './kind.ts';
+import { startStallTimer } from './stall-timer.ts';
 
 /** The calls of a cloud's SDK that a vault needs. Keys are whole names in the bucket. Each rejects with the SDK's error. */
 export interface ObjectClient {
@@ -25,7 +26,14 @@ export interface ObjectClient {
   /** In byte order. May leave out the keys before `from`. */
   list(prefix: string, from: string, pageSize: number): AsyncIterable<StoredObject>;
   remove(key: string): Promise<void>;
+  /** Whether the bucket keeps the deleted objects under `prefix` for ever. */
+  hasEndlessVersions(prefix: string): Promise<boolean>;
 }
+
+/** Leaves time for the SDKs' own retries. */
+const ANSWER_SECONDS = 120;
+/** An SDK takes the next bytes when a block of 16 MiB has arrived, so this allows 28 kB/s. */
+const UPLOAD_SECONDS = 600;
 
 export const SdkMissing = defineError('SdkMissing', 'usage', (name: string, options?: ErrorOptions) => [
   `this vault needs the package ${name}, which cannot be loaded`,
@@ -55,13 +63,15 @@ export function createObjectStore(
     if (cause instanceof LedgerholdError) return cause;
     return new VaultUnavailable(`${url} refused: ${getErrorMessage(cause).split('\n')[0]}`, remedy, { cause });
   };
-  const call = <T>(request: (client: ObjectClient) => Promise<T>): Promise<T> =>
-    getClient()
-      .then(request)
-      .catch((error: unknown) => Promise.reject(translate(error)));
+  const call = <T>(
+    request: (client: ObjectClient) => Promise<T>,
+    timer = startStallTimer(ANSWER_SECONDS),
+  ): Promise<T> =>
+    timer.awaitAnswer(getClient().then(request)).catch((error: unknown) => Promise.reject(translate(error)));
   async function* stream<T>(request: (client: ObjectClient) => AsyncIterable<T> | Promise<AsyncIterable<T>>) {
+    const items = await call(async (sdk) => request(sdk));
     try {
-      yield* await request(await getClient());
+      yield* startStallTimer(ANSWER_SECONDS).receive(items);
     } catch (error) {
       throw translate(error);
     }
@@ -87,8 +97,10 @@ export function createObjectStore(
   ): Promise<boolean> {
     assertValidKey(key);
     const writeId = randomUUID();
+    const timer = startStallTimer(UPLOAD_SECONDS);
+    const bytes = body instanceof Uint8Array ? body : timer.send(body);
     try {
-      await call((sdk) => sdk.create(folder + key, body, writeId, signal));
+      await call((sdk) => sdk.create(folder + key, bytes, writeId, AbortSignal.any([signal, timer.signal])), timer);
       return true;
     } catch (error) {
       signal.throwIfAborted();
@@ -148,8 +160,14 @@ export function createObjectStore(
     await call((sdk) => sdk.remove(folder + key));
     return true;
   };
-  // Both clouds drop unfinished uploads after a week.
-  return { vault, janitor: { remove, sweepUnfinished: async () => 0 }, probe: (retest) => probeVault(vault, retest) };
+  return {
+    vault,
+    // Both clouds drop unfinished uploads after a week.
+    janitor: { remove, sweepUnfinished: async () => 0 },
+    probe: (retest) => probeVault(vault, retest),
+    // The vault's role may lack the right.
+    hasEndlessVersions: () => call((sdk) => sdk.hasEndlessVersions(`${folder}sets/`)).catch(() => false),
+  };
 }
 
 /** Whether the store refused because the key is taken, and not, for example, because we may only read. */

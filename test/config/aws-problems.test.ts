@@ -79,6 +79,17 @@ test('a default retention of only a few hours gives a warning, and an explicit o
   expect(summarize(parse(nodes, { aws, retention: { keepLast: 2 } }))).toEqual([]);
 });
 
+test.each([
+  ['vault', { gcs: { bucket: 'backups' } }],
+  ['vault', { azure: { account: 'acme', container: 'backups' } }],
+  ['secondVault', { gcs: { bucket: 'backups' } }],
+  ['secondVault', { azure: { account: 'acme', container: 'backups' } }],
+])('with `aws`, the %s %j is refused', (key, location) => {
+  expect(() => parse([canton('n')], { aws, [key]: location })).toThrow(
+    new RegExp(`${key}.*cannot write to Google or Azure`),
+  );
+});
+
 describe('copies in the second vault', () => {
   const withSecond = (location: object, retention?: object) =>
     parse([canton('n')], { aws, secondVault: { s3: { bucket: 'second', ...location }, retention } });

@@ -13,9 +13,11 @@ import { createKeyFileSigner } from '../../src/local/key-file-signer.ts';
 import { type ChainCli, startChainCli } from '../support/chain/cli.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { isInstalled, STORE_SERVERS, type StoreServer, startStoreServer } from '../support/emulators/stores.ts';
+import { describeWithPostgres } from '../support/postgres.ts';
+import { appendEvent, queryValue, startVolumeDatabases } from '../support/sets/volume-databases.ts';
 
 let fixture: ChainCli;
-const servers: StoreServer[] = [];
+const servers: Pick<StoreServer, 'stop'>[] = [];
 
 async function start(name: (typeof STORE_SERVERS)[number]) {
   const server = await startStoreServer(name);
@@ -98,6 +100,34 @@ async function succeed(...args: string[]): Promise<string> {
       fingerprint,
     );
     expect(parse(await readFile(join(fixture.cwd, 'new.yaml'), 'utf8'))).toMatchObject({ vault, secondVault });
+  });
+
+  describeWithPostgres('a database', () => {
+    test('is backed up to Google, copied to Azure, and restored from each', async () => {
+      const [vault, secondVault] = await Promise.all([start('fake-gcs-server'), start('Azurite')]);
+      const postgres = await startVolumeDatabases();
+      servers.push(postgres);
+      await appendEvent(postgres, 1000);
+      await writeFile(join(fixture.cwd, 'url'), postgres.url('participant'));
+      const components = { participant: { postgres: { url: { file: './url' } } } };
+      await configure({
+        vault,
+        secondVault,
+        encryption: 'none',
+        nodes: [{ name: 'bank', protocol: 'canton', components }],
+      });
+      expect(JSON.parse((await run('doctor')).stdout).findings).toContainEqual(
+        expect.objectContaining({ check: 'second-store', level: 'ok' }),
+      );
+      await succeed('serve', '--once');
+      const query = (sql: string) => queryValue(postgres.url('participant'), sql);
+      for (const [index, source] of [vault, secondVault].entries()) {
+        await query('DROP SCHEMA public CASCADE');
+        await succeed('restore', 'plan', '--vault', formatVaultLocation(source, String), '--out', `${index}.json`);
+        await succeed('restore', 'apply', `${index}.json`, '--fenced');
+        expect(await query('SELECT max(ts) AS value FROM common_sequenced_events')).toBe('1000');
+      }
+    });
   });
 
   test('members at Google and Azure receive a chain', async () => {

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { createObjectStore, importSdk, type ObjectClient } from '../../src/stores/object-store.ts';
 
 /** A bucket in which every key exists. */
@@ -11,6 +11,7 @@ const openFullBucket = (client: Partial<ObjectClient>) =>
     },
     read: () => Promise.reject(new Error('not used')),
     remove: async () => {},
+    hasEndlessVersions: async () => false,
     ...client,
   }));
 
@@ -35,6 +36,56 @@ test('a retry that collides with its own object has written it', async () => {
   const { vault } = openFullBucket({ create, readWriteId: async () => stored });
   expect(await vault.putOnce('a', new Uint8Array())).toBe(true);
   expect(await vault.putOnce('a', new Uint8Array())).toBe(false);
+});
+
+describe('time limits', () => {
+  const never = () => new Promise<never>(() => {});
+  const wait = (minutes: number) => new Promise((resolve) => setTimeout(resolve, minutes * 60_000));
+  /** Resolves to the result of `work`, or to its error. */
+  async function passTime(work: () => Promise<unknown>): Promise<unknown> {
+    jest.useFakeTimers();
+    const result = work().catch((error: unknown) => error);
+    await jest.advanceTimersByTimeAsync(86_400_000);
+    return result;
+  }
+  async function* sendSlowly(minutes: number) {
+    for (let index = 0; index < 10; index += 1) yield await wait(minutes).then(() => Uint8Array.of(index));
+  }
+  async function* sendOneByte() {
+    yield Uint8Array.of(1);
+  }
+  afterEach(() => void jest.useRealTimers());
+
+  test.each<[string, Partial<ObjectClient>]>([
+    ['a listing', { list: () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }) }],
+    ['the start of a download', { read: never }],
+    ['the rest of a download', { read: async () => sendSlowly(3) }],
+    ['an upload', { create: never }],
+    ['a deletion', { remove: never }],
+  ])('a store that stalls in %s is given up', async (_, stalled) => {
+    const { vault, janitor } = openFullBucket({ read: async () => sendOneByte(), ...stalled });
+    const useStore = async () => {
+      await vault.get('a');
+      await vault.writeOnce('a', sendSlowly(0));
+      await janitor.remove('a');
+    };
+    expect(await passTime(useStore)).toMatchObject({
+      name: 'VaultUnavailable',
+      message: expect.stringMatching(/^gs:\/\/backups\/ .*no answer within/),
+    });
+  });
+
+  test('a slow source, a long upload and a slow reader are no stall', async () => {
+    const create: ObjectClient['create'] = async (_key, body) => {
+      for await (const _ of body) await wait(5);
+    };
+    const { vault } = openFullBucket({ create, read: async () => sendOneByte() });
+    const useStore = async () => {
+      for await (const _ of vault.read('a')) await wait(60);
+      return vault.writeOnce('a', sendSlowly(60));
+    };
+    expect(await passTime(useStore)).toMatchObject({ size: 10 });
+  });
 });
 
 test('a missing SDK is named, with the command that installs it', async () => {

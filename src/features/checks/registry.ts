@@ -31,7 +31,7 @@ import { oldNodesCheck } from './old-nodes.ts';
 import { positionsCheck } from './positions.ts';
 import { replicasCheck } from './replicas.ts';
 import { replicationCheck } from './replication.ts';
-import { diskCheck, networkCheck, vaultCheck } from './vault.ts';
+import { diskCheck, networkCheck, secondStoreCheck, vaultCheck } from './vault.ts';
 
 const hasComponent =
   (matches: (component: ComponentConfig) => boolean) =>
@@ -83,6 +83,7 @@ export const CHECKS: readonly ListedCheck[] = [
     forEach: () => true,
     appliesTo: ({ secondVault }) => secondVault !== undefined,
   },
+  { ...secondStoreCheck, needs: 'probe', appliesTo: ({ secondVault }) => secondVault !== undefined },
   { ...memberCopiesCheck, needs: 'config', alarm: 'VAULT_BEHIND', appliesTo: hasNode(isChainNode) },
   { ...documentsCheck, needs: 'config', forEach: () => true },
   { ...signingCheck, needs: 'config' },

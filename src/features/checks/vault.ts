@@ -1,11 +1,14 @@
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { ForeignVault } from '../../core/deletion-gate.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { readFreeBytes } from '../../local/disk.ts';
+import { getBucketSettings } from '../../stores/kinds.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
 import { openStore } from '../shared/vaults.ts';
+import { toEndlessVersionsFinding } from './aws/bucket.ts';
 import type { Check, CheckContext } from './check.ts';
 
 export const networkCheck: Check = {
@@ -28,16 +31,31 @@ export const vaultCheck: Check = {
   title: 'vault',
   run: async (ctx) => {
     const { vault, config } = ctx;
-    const isProbed = await (await openStore(config.vault, ctx)).probe(true);
+    const store = await openStore(config.vault, ctx);
+    const isProbed = await store.probe(true);
+    const versions = (await store.hasEndlessVersions?.()) === true ? [toEndlessVersionsFinding(vault.url)] : [];
     const format = await readVaultFormat(vault);
-    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed)];
+    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...versions];
     // `networkCheck` reports it.
     if (format.network !== config.network) return [];
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
-      : [toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`)];
+      : [toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`), ...versions];
+  },
+};
+
+/** Tests the second vault with the writes of a copy, if this machine makes the copies. */
+export const secondStoreCheck: Check = {
+  id: 'second-store',
+  title: 'second vault',
+  run: async (ctx) => {
+    const { secondVault } = ctx.config;
+    if (secondVault === undefined || isSecondVaultCopiedOnAws(ctx.config)) return [];
+    if (getBucketSettings(secondVault)?.asOf !== undefined) return [];
+    const { vault, probe } = await openStore(secondVault, ctx);
+    return (await probe(true)) ? [toOkFinding(`${vault.url} can be written to, and refuses to overwrite`)] : [];
   },
 };
 

@@ -11,6 +11,9 @@ const REMEDY =
 /** 16 MiB, doubled after every 10,000 blocks. So a blob's 50,000 blocks hold 4.7 TiB. */
 const allocateBlock = (index: number) => Buffer.allocUnsafeSlow(2 ** (24 + Math.floor(index / 10_000)));
 
+/** A version's id is the time of its creation, from which lifecycle rules count too. */
+const OLD_VERSION_MS = 90 * 86_400_000;
+
 export const openStore: StoreOpener<AzureSettings> = (settings, sources) =>
   createObjectStore(`azure://${settings.account}/${settings.container}`, settings, REMEDY, () =>
     connect(settings, sources),
@@ -53,5 +56,13 @@ async function connect(settings: AzureSettings, { readSecret }: StoreSources): P
         }
     },
     remove: async (key) => void (await container.getBlobClient(key).deleteIfExists()),
+    // Only the management API shows lifecycle rules, so this looks at the first page for a version that none has removed.
+    async hasEndlessVersions(prefix) {
+      const page = await container.listBlobsFlat({ prefix, includeVersions: true }).byPage().next();
+      return (page.done === true ? [] : page.value.segment.blobItems).some(
+        ({ versionId = '', isCurrentVersion }) =>
+          !isCurrentVersion && Date.now() - Date.parse(versionId) > OLD_VERSION_MS,
+      );
+    },
   };
 }

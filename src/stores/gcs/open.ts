@@ -47,6 +47,14 @@ async function connect(
       }
     },
     remove: async (key) => void (await bucket.file(key).delete({ ignoreNotFound: true })),
+    async hasEndlessVersions(prefix) {
+      const [{ versioning, lifecycle }] = await bucket.getMetadata();
+      const expires = lifecycle?.rule?.some(({ action, condition: { isLive, matchesPrefix = [''] } }) => {
+        const overlaps = matchesPrefix.some((start) => prefix.startsWith(start) || start.startsWith(prefix));
+        return action.type === 'Delete' && isLive !== true && overlaps;
+      });
+      return versioning?.enabled === true && expires !== true;
+    },
   };
 }
 

@@ -230,6 +230,14 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     message: /second/,
     alarm: 'VAULT_BEHIND',
   },
+  'second-store': {
+    cause: afterUsers(async (site) => {
+      await mkdir(site.resolve('second'));
+      await writeFile(site.resolve('second/photo.jpg'), '');
+      await site.configure({ secondVault: '{ folder: ./second }' });
+    }),
+    message: /photo\.jpg/,
+  },
   'member-copies': {
     cause: async (site) => {
       const { grow } = await backUpChain(site);

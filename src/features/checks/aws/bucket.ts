@@ -42,10 +42,10 @@ export const bucketCheck = createBucketCheck(
   async (address) => (await import('../../../aws/open-bucket.ts')).lacksVersionExpiryByAddress(address),
 );
 
-const toEndlessVersionsFinding = (bucket: string): CheckFinding =>
+export const toEndlessVersionsFinding = (bucket: string): CheckFinding =>
   toWarnFinding(
     `old versions in ${bucket} never expire, so retention frees no space`,
-    'Add a lifecycle rule with NoncurrentVersionExpiration, such as after 30 days.',
+    'Add a lifecycle rule that deletes noncurrent versions, such as after 30 days.',
   );
 
 const toWrongOwnerFinding = (bucket: string, account: string): CheckFinding =>
