@@ -1,5 +1,8 @@
 # The image of `ledgerhold`: docker build --tag ledgerhold .
-FROM node:24-bookworm-slim AS build
+# BASE needs Debian's apt, Node.js 24 and npm.
+ARG BASE=node:24-bookworm-slim
+
+FROM ${BASE} AS build
 WORKDIR /opt/ledgerhold
 COPY package.json package-lock.json ./
 # No package needs its install script here, and one of them would download a second Node.js.
@@ -12,14 +15,19 @@ RUN for sdk in @google-cloud/storage @azure/storage-blob @azure/identity; do \
   done \
   && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
-FROM node:24-bookworm-slim
-# Dumps and restore tests use the server's own version, so each version is here, from PostgreSQL's own packages.
+FROM ${BASE}
+# Dumps and restore tests use the server's own version. Those that the base's sources lack come from apt.postgresql.org.
+ARG POSTGRES="14 15 16 17 18"
+# en_US is the locale of the `postgres` image's databases. libnss-unknown names any user id, as initdb demands. It comes
+# last, because with it adduser finds no free id.
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends ca-certificates postgresql-common \
-  && /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y \
+  && apt-get install --yes --no-install-recommends ca-certificates postgresql-common kubernetes-client locales \
+  && localedef --inputfile=en_US --charmap=UTF-8 en_US.UTF-8 \
   && echo 'create_main_cluster = false' >> /etc/postgresql-common/createcluster.conf \
-  && apt-get install --yes --no-install-recommends postgresql-14 postgresql-15 postgresql-16 postgresql-17 postgresql-18 \
-    kubernetes-client \
+  && servers=$(printf 'postgresql-%s ' $POSTGRES) \
+  && { apt-get install --simulate $servers > /dev/null 2>&1 || /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y; } \
+  && apt-get install --yes --no-install-recommends $servers \
+  && apt-get install --yes --no-install-recommends libnss-unknown \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 1000 -g 1000 -m 0700 /var/lib/ledgerhold \
   && ln -s /opt/ledgerhold/dist/ledgerhold.js /usr/local/bin/ledgerhold

@@ -6,7 +6,7 @@ import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
 import { type CliFixture, readText, startCliFixture, waitForResult } from '../support/cli/fixture.ts';
 import { findResource, renderChart } from '../support/deploy/chart.ts';
 import { type Cluster, startPod, stopPod } from '../support/deploy/container.ts';
-import { describeWithPrograms } from '../support/deploy/tools.ts';
+import { describeWithPrograms } from '../support/deploy/describe.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { describeWithMount } from '../support/small-disk.ts';

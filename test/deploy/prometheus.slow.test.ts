@@ -11,7 +11,8 @@ import {
   startSupervisedProgram,
 } from '../../src/io/process/supervised-program.ts';
 import { type CliFixture, PROGRAM, startCliFixture } from '../support/cli/fixture.ts';
-import { describeWithPrograms, ROOT, runProgram } from '../support/deploy/tools.ts';
+import { describeWithPrograms } from '../support/deploy/describe.ts';
+import { ROOT, runProgram } from '../support/deploy/tools.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';

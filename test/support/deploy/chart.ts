@@ -9,12 +9,19 @@ interface Volume {
   readonly persistentVolumeClaim?: { readonly claimName: string };
 }
 
+interface Variable {
+  readonly name: string;
+  readonly value?: string;
+  readonly valueFrom?: { readonly secretKeyRef: { readonly name: string; readonly key: string } };
+}
+
 export interface Pod {
   readonly securityContext: { readonly runAsUser: number; readonly runAsGroup: number; readonly fsGroup?: number };
   readonly volumes: readonly Volume[];
   readonly containers: readonly [
     {
       readonly args: readonly string[];
+      readonly env?: readonly Variable[];
       readonly securityContext: { readonly readOnlyRootFilesystem: boolean };
       readonly volumeMounts: readonly { name: string; mountPath: string; readOnly?: boolean }[];
       readonly livenessProbe?: { readonly httpGet: { readonly path: string } };

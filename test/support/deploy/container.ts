@@ -41,6 +41,8 @@ export interface Cluster {
   /** Holds the volumes. A claim keeps its files from pod to pod, in the subfolder of its name. */
   readonly folder: string;
   readonly secrets: Readonly<Record<string, Files>>;
+  /** The folder with a built image's files. Default: this machine's programs, and what the Dockerfile copies. */
+  readonly image?: string;
 }
 
 function createVolume(cluster: Cluster, resources: readonly Resource[], pod: Pod, name: string): string {
@@ -64,11 +66,7 @@ function createVolume(cluster: Cluster, resources: readonly Resource[], pod: Pod
   return folder;
 }
 
-/**
- * Runs a rendered pod without an engine: as process 1, with its user, its volumes and a root that has only this machine's
- * programs and what the Dockerfile copies. It shares this machine's network. Needs root. The returned process is the
- * parent of process 1, and takes it along when it is killed.
- */
+/** Runs a rendered pod with its user, variables and volumes, by `startContainer`. */
 export function startPod(
   cluster: Cluster,
   resources: readonly Resource[],
@@ -77,8 +75,36 @@ export function startPod(
 ): ChildProcess {
   const pod = findResource(resources, kind).spec?.template?.spec;
   if (pod === undefined) throw new Error(`the ${kind} has no pod`);
-  const [{ args, volumeMounts, securityContext }] = pod.containers;
+  const [{ args, env = [], volumeMounts, securityContext }] = pod.containers;
   const { runAsUser, runAsGroup, fsGroup = runAsGroup } = pod.securityContext;
+  return startContainer(cluster, {
+    argv: [...readImage().entrypoint, ...(otherArgs ?? args)],
+    user: { uid: runAsUser, gid: runAsGroup, group: fsGroup },
+    env: env.map(({ name, value, valueFrom: from }) => {
+      return `${name}=${from ? cluster.secrets[from.secretKeyRef.name]?.[from.secretKeyRef.key] : value}`;
+    }),
+    mounts: volumeMounts.map((mount) => ({ ...mount, source: createVolume(cluster, resources, pod, mount.name) })),
+    isRootWritable: !securityContext.readOnlyRootFilesystem,
+  });
+}
+
+interface Container {
+  readonly argv: readonly string[];
+  readonly user: { readonly uid: number; readonly gid: number; readonly group: number };
+  /** `NAME=value`, besides those of the Dockerfile. */
+  readonly env?: readonly string[];
+  readonly mounts?: readonly { readonly source: string; readonly mountPath: string; readonly readOnly?: boolean }[];
+  readonly isRootWritable?: boolean;
+}
+
+/**
+ * Runs a container without an engine: as process 1, without capabilities, in this machine's network. Needs root. The
+ * returned process is the parent of process 1, and takes it along when it is killed.
+ */
+export function startContainer(
+  cluster: Cluster,
+  { argv, user, env = [], mounts = [], isRootWritable = false }: Container,
+): ChildProcess {
   const image = readImage();
   const root = mkdtempSync(join(cluster.folder, 'root-'));
   const bind = (source: string, target: string, isReadOnly = true) => [
@@ -87,25 +113,29 @@ export function startPod(
     root + target,
     isReadOnly ? 'ro' : 'rw',
   ];
-  const ids = [`--reuid=${runAsUser}`, `--regid=${runAsGroup}`, `--groups=${fsGroup}`];
+  const ids = [`--reuid=${user.uid}`, `--regid=${user.gid}`, `--groups=${user.group}`];
   const asUser = ['setpriv', ...ids, '--no-new-privs', '--bounding-set=-all', '--pdeathsig=keep'];
-  const withEnvironment = ['env', '-i', `--chdir=${image.workdir}`, 'PATH=/usr/local/bin:/usr/bin:/bin', ...image.env];
-  const steps = [
+  const variables = ['PATH=/usr/local/bin:/usr/bin:/bin', ...image.env, ...env];
+  const borrowedFiles = [
     ['mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', root],
-    ...['/usr', '/bin', '/lib', '/lib64', '/etc/alternatives', '/etc/hosts'].map((path) => bind(path, path)),
-    ...['/dev/null', '/dev/urandom'].map((path) => bind(path, path, false)),
-    ['ln', '-s', '/proc/self/fd', `${root}/dev/fd`],
-    ['mkdir', `${root}/proc`],
-    ['mount', '-t', 'proc', 'proc', `${root}/proc`],
+    ...['/usr', '/bin', '/lib', '/lib64', '/etc/alternatives'].map((path) => bind(path, path)),
     ['mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', `${root}/usr/local`],
     bind(process.execPath, '/usr/local/bin/node'),
     ['mount', '-o', 'remount,bind,ro', `${root}/usr/local`],
     ...image.copied.map((path) => bind(join(ROOT, basename(path)), path)),
-    ...volumeMounts.map(({ name, mountPath, readOnly = false }) =>
-      bind(createVolume(cluster, resources, pod, name), mountPath, readOnly),
-    ),
-    ...(securityContext.readOnlyRootFilesystem ? [['mount', '-o', 'remount,bind,ro', root]] : []),
-    ['exec', 'chroot', root, ...asUser, ...withEnvironment, ...image.entrypoint, ...(otherArgs ?? args)],
+  ];
+  const steps = [
+    ...(cluster.image === undefined ? borrowedFiles : [bind(cluster.image, '', false)]),
+    bind('/etc/hosts', '/etc/hosts'),
+    ['mkdir', '-p', `${root}/dev`, `${root}/proc`],
+    ['mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', `${root}/dev`],
+    ...['/dev/null', '/dev/urandom'].map((path) => bind(path, path, false)),
+    ['mkdir', '-m', '1777', `${root}/dev/shm`],
+    ['ln', '-s', '/proc/self/fd', `${root}/dev/fd`],
+    ['mount', '-t', 'proc', 'proc', `${root}/proc`],
+    ...mounts.map(({ source, mountPath, readOnly = false }) => bind(source, mountPath, readOnly)),
+    ...(isRootWritable ? [] : [['mount', '-o', 'remount,bind,ro', root]]),
+    ['exec', 'chroot', root, ...asUser, 'env', '-i', `--chdir=${image.workdir}`, ...variables, ...argv],
   ];
   const script = `bind() {
       [ -e "$1" ] || return 0

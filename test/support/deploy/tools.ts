@@ -1,8 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { describe, expect, test } from '@jest/globals';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 
@@ -16,15 +14,6 @@ const PATH = [
   ...(process.env['PATH'] ?? '').split(delimiter),
 ];
 export const TOOLS_PATH = PATH.join(delimiter);
-
-/** `describe`, skipped by name without these programs, except in CI, where that is a failure. */
-export function describeWithPrograms(programs: readonly string[], name: string, tests: () => void): void {
-  const missing = programs.filter((program) => !PATH.some((folder) => existsSync(join(folder, program))));
-  const without = `${name} (not installed: ${missing.join(', ')})`;
-  if (missing.length === 0) describe(name, tests);
-  else if (process.env['CI'] === undefined) describe.skip(without, () => test.todo('needs them'));
-  else test(without, () => expect(missing).toEqual([]));
-}
 
 /** Returns the program's stdout. Throws with all of its output if it fails. */
 export function runProgram([program = '', ...args]: readonly string[], input = '', cwd = ROOT): string {
