@@ -42,6 +42,21 @@ function copy(from, to) {
   execFileSync('cp', ['-a', `${from}/.`, to]);
 }
 
+/** A snapshot is of one moment, so the volume's PostgreSQL stands still while its files are copied. */
+function copyAtOnce(from, to) {
+  const pidFile = join(from, 'data/postmaster.pid');
+  if (!existsSync(pidFile)) return copy(from, to);
+  const server = Number.parseInt(readFileSync(pidFile, 'utf8'), 10);
+  process.kill(server, 'SIGSTOP');
+  const children = readFileSync(`/proc/${server}/task/${server}/children`, 'utf8').match(/\d+/g).map(Number);
+  try {
+    for (const pid of children) process.kill(pid, 'SIGSTOP');
+    copy(from, to);
+  } finally {
+    for (const pid of [...children, server]) process.kill(pid, 'SIGCONT');
+  }
+}
+
 function claimOf(claim) {
   if (!existsSync(claimed(claim))) fail(`Error from server (NotFound): persistentvolumeclaims "${claim}" not found`);
   const spec = { accessModes: ['ReadWriteOnce'], storageClassName: 'premium', volumeMode: 'Filesystem', volumeName: 'pv-1' };
@@ -68,7 +83,7 @@ function create() {
   const { generateName, ...others } = metadata;
   const made = `${generateName}${randomBytes(3).toString('hex')}`;
   const creationTimestamp = new Date().toISOString();
-  copy(claimed(object.spec.source.persistentVolumeClaimName), snapshotted(made));
+  copyAtOnce(claimed(object.spec.source.persistentVolumeClaimName), snapshotted(made));
   const created = { ...object, metadata: { ...others, name: made, creationTimestamp } };
   write(made, { ...created, looks: 0 });
   return created;
@@ -107,7 +122,7 @@ const VERBS = {
   },
   'get pods': () => {
     const volumes = readdirSync(claimed('')).map((claimName) => ({ persistentVolumeClaim: { claimName } }));
-    answer({ items: isSet('no-pod') ? [] : [{ spec: { volumes } }] });
+    answer({ items: isSet('no-pod') ? [] : [{ metadata: { name: 'postgres-0' }, spec: { volumes } }] });
   },
   'get pvc': () => process.stdout.write(claimOf(name).spec.volumeName),
   'get volumesnapshot': () => answer(snapshotOf(name)),

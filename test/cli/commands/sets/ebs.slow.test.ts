@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import {
   AttachVolumeCommand,
@@ -48,7 +49,7 @@ describeWithEmulator('moto', 'databases on EBS volumes, by Moto', (python) => {
     return new Map(Volumes.flatMap(({ Attachments: [at] = [], ...each }) => (at?.Device ? [[at.Device, each]] : [])));
   };
 
-  const configure = () => {
+  const configure = (quiesce = "quiesce: { stop: 'true', start: 'true' }") => {
     const on = (component: keyof typeof volumes) =>
       `volume: { ebs: ${volumes[component]}, region: ${moto.connection.region} }`;
     return writeFile(
@@ -60,7 +61,7 @@ signing: { keyFile: ./signing-key.pem }
 nodes:
   - name: node-1
     protocol: canton
-    quiesce: { stop: 'true', start: 'true' }
+    ${quiesce}
     components:
       participant: { postgres: { url: { env: PARTICIPANT }, ${on('participant')} } }
       sequencer: { postgres: { url: { env: SEQUENCER }, ${on('sequencer')} } }
@@ -136,8 +137,19 @@ nodes:
     expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
   });
 
-  test('snapshots are deleted with their backup, and a missing one is detected', async () => {
-    expect(await cli('backup')).toMatchObject({ exit: 0 });
+  test('without `quiesce`, snapshots are taken in order, deleted with their backup, and missed', async () => {
+    await configure('');
+    const earlier = (await snapshots()).length;
+    let isWriting = true;
+    const writing = (async () => {
+      for (let at = 1001; isWriting; at += 1) await appendEvent(server, at).then(() => sleep(100));
+    })();
+    const backup = await cli('backup').finally(() => (isWriting = false));
+    await writing;
+    expect(backup).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
+    const taken = (await snapshots()).slice(earlier).map(({ volume }) => volume);
+    expect(taken).toEqual([volumes.participant, volumes.sequencer]);
+    expect(await cli('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
     const old = (await snapshots()).map(({ id }) => id);
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
