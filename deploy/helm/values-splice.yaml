@@ -11,8 +11,8 @@ env:
   - name: CLIENT_SECRET
     valueFrom: { secretKeyRef: { name: splice-app-validator-ledger-api-auth, key: client-secret } }
 
-# For snapshots instead of dumps, set this to true, and uncomment both lines with `volume`.
-rbac: { snapshots: false }
+# For snapshots instead of dumps, set these to true, and uncomment both lines with `volume`.
+rbac: { snapshots: false, restore: false }
 
 config:
   network: my-validator
@@ -21,7 +21,7 @@ config:
   encryption: { recipients: [age1-put-your-recipient-here] }
   signing: { keyFile: /run/secrets/ledgerhold/signing-key.pem }
   # Only of dumps. The restored databases need room on the pod's volume: see persistence.size.
-  restoreTests: { every: 7 days }
+  restoreTests: { every: 7 days, dir: /var/lib/ledgerhold }
   retention: { keepLast: 12, daily: 14, weekly: 2 }
   nodes:
     - name: validator-1

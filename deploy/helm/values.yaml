@@ -38,8 +38,12 @@ port: 9464
 # Leads the host and path of the config's console.url to the console. The metrics stay inside the cluster.
 ingress: { enabled: false, className: '', annotations: {}, tlsSecret: '' }
 
-# Lets the pod take, list and delete volume snapshots in its namespace. Makes a Role and a read-only ClusterRole.
-rbac: { snapshots: false }
+rbac:
+  # Lets the pod take, list and delete volume snapshots in its namespace. Makes a Role and a read-only ClusterRole.
+  snapshots: false
+  # With `snapshots`, and only while restore.args has --replace-claims: also lets it create and delete claims in its
+  # namespace, and patch any PersistentVolume of the cluster, which is how it keeps the old volume.
+  restore: false
 
 serviceAccount:
   # Such as eks.amazonaws.com/role-arn, for a vault in S3.

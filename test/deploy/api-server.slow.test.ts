@@ -1,14 +1,15 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../src/core/restore/plan.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type ApiServer, defineSnapshotResource, startApiServer } from '../support/deploy/api-server.ts';
 import { CHART } from '../support/deploy/chart.ts';
-import { describeWithPrograms } from '../support/deploy/tools.ts';
+import { describeWithPrograms } from '../support/deploy/describe.ts';
+import { type Loopback, serveTcp } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { appendEvent, startVolumeDatabases } from '../support/sets/volume-databases.ts';
@@ -20,6 +21,9 @@ function defineTests() {
   let folder = '';
   let api: ApiServer;
   let postgres: ThrowawayPostgres;
+  /** The way to PostgreSQL, which is closed while its pod is gone. */
+  let service: Loopback;
+  let isPodRunning = true;
   let env: Record<string, string>;
   const kubectl = (words: string, input?: object) => api.run(['kubectl', ...words.split(' ')], input);
   const create = (...items: object[]) => kubectl('create -f -', { apiVersion: 'v1', kind: 'List', items });
@@ -32,11 +36,12 @@ function defineTests() {
       values,
     );
   const cli = async (...args: string[]) => {
-    const { exit, json } = await runCli([...args, '--json'], { cwd: folder, env });
+    const onStderr = (text: string) => (isPodRunning ||= text.includes('Start the PostgreSQL'));
+    const { exit, json } = await runCli([...args, '--json'], { cwd: folder, env, onStderr });
     return { exit, json: json() };
   };
-  const expectRefusal = async (why: string) =>
-    expect((await cli('backup')).json).toMatchObject({ error: { message: expect.stringContaining(why) } });
+  const expectRefusal = async (why: string, args = ['backup']) =>
+    expect((await cli(...args)).json).toMatchObject({ error: { message: expect.stringContaining(why) } });
 
   /** Runs a backup, and plays the snapshot controller. Resolves to the snapshot. */
   async function backUp(slot: string): Promise<string> {
@@ -54,6 +59,10 @@ function defineTests() {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-api-'));
     postgres = await startVolumeDatabases();
     await appendEvent(postgres, 1000);
+    service = await serveTcp((socket) => {
+      if (!isPodRunning) return void socket.destroy();
+      socket.pipe(connect(postgres.port, '127.0.0.1').on('error', () => socket.destroy())).pipe(socket);
+    });
     api = await startApiServer(folder);
     const labels = { 'pod-security.kubernetes.io/warn': 'restricted' };
     await create(
@@ -63,16 +72,28 @@ function defineTests() {
       defineSnapshotResource('VolumeSnapshotClass', 'volumesnapshotclasses', 'Cluster'),
       {
         apiVersion: 'v1',
+        kind: 'PersistentVolume',
+        metadata: { name: 'old' },
+        spec: {
+          accessModes: ['ReadWriteOnce'],
+          capacity: { storage: '1Gi' },
+          csi: { driver: 'disk.test', volumeHandle: 'old' },
+          persistentVolumeReclaimPolicy: 'Delete',
+        },
+      },
+      {
+        apiVersion: 'v1',
         kind: 'PersistentVolumeClaim',
         metadata: { name: CLAIM, annotations: { 'volume.kubernetes.io/storage-provisioner': 'disk.test' } },
-        spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+        spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } }, volumeName: 'old' },
       },
     );
     await kubectl('wait --for=condition=Established crd --all --timeout=5m');
     await setStatus(`pvc/${CLAIM}`, { capacity: { storage: '1Gi' } });
     await install({});
     const account = await api.logIn((await kubectl('create token ledgerhold')).trim());
-    env = { ...account, PARTICIPANT: postgres.url('participant'), SEQUENCER: postgres.url('sequencer') };
+    const getUrl = (database: string) => postgres.url(database).replace(`:${postgres.port}/`, `:${service.port}/`);
+    env = { ...account, PARTICIPANT: getUrl('participant'), SEQUENCER: getUrl('sequencer') };
     await generateSigningKeyFile(join(folder, 'signing-key.pem'));
     const volume = `volume: { namespace: validator, claim: ${CLAIM} }`;
     await writeFile(
@@ -93,6 +114,7 @@ nodes:
   });
   afterAll(async () => {
     await api.stop();
+    await service[Symbol.asyncDispose]();
     await postgres.stop();
     await rm(folder, { recursive: true });
   });
@@ -116,7 +138,7 @@ nodes:
     expect(await listSnapshots()).toEqual([]);
   });
 
-  test('takes and prunes snapshots, and restores a claim from one', async () => {
+  test('takes and prunes snapshots, and with `rbac.restore` replaces the claim from one', async () => {
     await create({
       apiVersion: SNAPSHOTS,
       kind: 'VolumeSnapshotContent',
@@ -130,13 +152,28 @@ nodes:
     expect(await cli('prune')).toMatchObject({ exit: 0 });
     expect(await listSnapshots()).toEqual([snapshot]);
 
-    const { deployment } = (await cli('restore', 'plan', '--out', 'plan.json')).json['plan'] as RestorePlan;
-    const extract = deployment.stop.find(({ run }) => run.startsWith('ledgerhold '))?.run ?? '';
-    expect(await cli(...extract.split(' ').slice(1))).toMatchObject({ exit: 0 });
-    await kubectl(`delete pvc ${CLAIM}`);
-    await create(JSON.parse(await readFile(join(folder, 'participant-claim-2.json'), 'utf8')));
-    expect(await kubectl(`get pvc ${CLAIM} -o jsonpath={.spec.dataSource.name}`)).toBe(snapshot.split('/')[1]);
-    expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
+    expect(await cli('restore', 'plan', '--out', 'plan.json')).toMatchObject({ exit: 0 });
+    const args = ['apply', 'plan.json', '--replace-claims', '--fenced'];
+    const apply = ['restore', ...args];
+    await expectRefusal('may not create persistentvolumeclaims', apply);
+    await install({ rbac: { snapshots: true, restore: true }, restore: { args } });
+    await expectRefusal('it is used by the pod postgres-0', apply);
+    await expectRefusal('node-1', apply.slice(0, -1));
+    expect(await cli(...apply, '--dry-run')).toMatchObject({ json: { code: 'PREVIEWED' } });
+    await kubectl('delete pod postgres-0');
+    await setStatus(snapshot, { readyToUse: false }, '');
+    await expectRefusal('is gone or not ready', apply);
+    await setStatus(snapshot, { readyToUse: true }, '');
+    const getClaim = async () => JSON.parse(await kubectl(`get pvc ${CLAIM} -o json`));
+    expect(await getClaim()).toMatchObject({ spec: { volumeName: 'old' } });
+
+    isPodRunning = false;
+    expect(await cli(...apply)).toMatchObject({ json: { code: 'RESTORED' } });
+    const restored = await getClaim();
+    expect(restored.spec.dataSource.name).toBe(snapshot.split('/')[1]);
+    expect(await kubectl('get pv old -o jsonpath={.spec.persistentVolumeReclaimPolicy}')).toBe('Retain');
+    expect(await cli(...apply)).toMatchObject({ json: { code: 'RESTORED' } });
+    expect(await getClaim()).toEqual(restored);
   });
 }
 

@@ -8,7 +8,8 @@ import { parseConfig } from '../../src/config/parse.ts';
 import { generateAgeIdentity } from '../../src/io/age.ts';
 import { CHART, findResource, type Resource, renderChart } from '../support/deploy/chart.ts';
 import { readImage } from '../support/deploy/container.ts';
-import { CHART_TOOLS, describeWithPrograms, ROOT, runProgram } from '../support/deploy/tools.ts';
+import { describeWithPrograms } from '../support/deploy/describe.ts';
+import { CHART_TOOLS, ROOT, runProgram } from '../support/deploy/tools.ts';
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 
@@ -92,6 +93,15 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
   test('gives the pod a token only with `rbac.snapshots`', () => {
     expect(JSON.stringify(findResource(resources, 'Deployment'))).toContain('"automountServiceAccountToken":true');
     expect(JSON.stringify(renderChart({ config: 'network: acme' }))).not.toMatch(/Token":true|Role/);
+  });
+
+  test('lets the pod delete claims only with `rbac.restore`, and only while a Job replaces them', () => {
+    const mayDelete = (restore: boolean, args: string[]) =>
+      JSON.stringify(renderChart({ config: 'a: b', rbac: { snapshots: true, restore }, restore: { args } })).includes(
+        '["create","delete"]',
+      );
+    const args = ['apply', 'plan.json', '--replace-claims'];
+    expect([mayDelete(true, args), mayDelete(false, args), mayDelete(true, [])]).toEqual([true, false, false]);
   });
 
   test.each(['# volume:', 'volume:'])('its values for Splice give a valid config with "%s"', async (volume) => {

@@ -8,6 +8,10 @@
 {{- $inCluster := list
   (dict "apiGroups" $snapshots "resources" (list "volumesnapshotcontents") "verbs" (list "get"))
   (dict "apiGroups" $snapshots "resources" (list "volumesnapshotclasses") "verbs" (list "list")) }}
+{{- if and .Values.rbac.restore (has "--replace-claims" (.Values.restore.args | default list)) }}
+{{- $inNamespace = append $inNamespace (dict "apiGroups" (list "") "resources" (list "persistentvolumeclaims") "verbs" (list "create" "delete")) }}
+{{- $inCluster = append $inCluster (dict "apiGroups" (list "") "resources" (list "persistentvolumes") "verbs" (list "get" "patch")) }}
+{{- end }}
 {{- range $kind, $rules := dict "Role" $inNamespace "ClusterRole" $inCluster }}
 {{- /* Releases of one name in two namespaces must not share a ClusterRole. */}}
 {{- $role := ternary $name (printf "%s:%s" $.Release.Namespace $name) (eq $kind "Role") }}

@@ -30,14 +30,17 @@ export function buildKubernetesVolumeRestoreCommands(volume: LostVolume): Comman
   const keep = quoteShellArg(JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } }));
   return [
     { run: `# stop every pod that uses ${namespace}/${claim}`, why: `this volume has ${components.join(' and ')}` },
-    { run: fetch, why: 'get the new claim from the vault' },
+    {
+      run: fetch,
+      why: 'get the new claim from the vault. `restore apply --replace-claims` does this and the kubectl steps',
+    },
     {
       run: `${kubectl} get volumesnapshot ${quoteShellArg(snapshot)}`,
       why: 'see that the snapshot is there. If it is not, go no further: choose another backup',
     },
     {
       run: `${kubectl} patch pv "$(${kubectl} get ${pvc} -o jsonpath='{.spec.volumeName}')" -p ${keep}`,
-      why: 'keep the old volume when its claim is deleted',
+      why: 'keep the old volume when its claim is deleted. If the claim is gone, skip this step and the next',
     },
     { run: `${kubectl} delete ${pvc}`, why: 'delete the old claim' },
     { run: `${kubectl} apply -f ${quoteShellArg(file)}`, why: 'make the volume from its snapshot' },

@@ -3,6 +3,7 @@ import type { RestorePlan } from '../../core/restore/plan.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { withRecording } from '../shared/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../shared/usage-error.ts';
+import { replaceClaims } from './apply/claims.ts';
 import { ApprovalMissing, assertApproved } from './apply/fence/approval.ts';
 import { listRdsTargets } from './apply/snapshots.ts';
 import { chainTarget, requireDatadir } from './apply/targets/chain.ts';
@@ -36,7 +37,11 @@ async function runRequest(ctx: VaultContext, request: ApplyRequest): Promise<App
   const { plan } = request;
   assertRequestSuitsPlan(request);
   if (plan.format === 'ledgerhold/chain-restore-plan/1') {
-    warnOfIgnoredOptions(ctx, { jobs: request.jobs }, 'this plan restores a chain');
+    warnOfIgnoredOptions(
+      ctx,
+      { jobs: request.jobs, replaceClaims: request.replaceClaims },
+      'this plan restores a chain',
+    );
     return previewOrApply(chainTarget, { ctx, plan, request });
   }
   warnOfIgnoredOptions(ctx, request.chain ?? {}, 'this plan does not restore a chain');
@@ -47,6 +52,7 @@ async function runRequest(ctx: VaultContext, request: ApplyRequest): Promise<App
     return request.dryRun === true ? previewUndo(job) : undo(job);
   }
   await assertApprovedOrWarnOnDryRun(job);
+  if (request.replaceClaims === true) await replaceClaims(job);
   return previewOrApply(target, job);
 }
 

@@ -1,3 +1,4 @@
+import { defineError } from '../../core/errors.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
 
 export const KubectlFailed = defineCaptureFailure('KubectlFailed', 'external', (call: string, why: string) => [
@@ -9,6 +10,12 @@ export const CannotSnapshot = defineCaptureFailure(
   'CannotSnapshot',
   'external',
   (claim: string, why: string, remedy: string) => [`no snapshot of ${claim} was taken: ${why}`, remedy],
+);
+
+export const ClaimNotReplaced = defineError(
+  'ClaimNotReplaced',
+  'refused',
+  (claim: string, why: string, remedy: string) => [`the claim ${claim} was not replaced: ${why}`, remedy],
 );
 
 export const VolumeNotReady = defineCaptureFailure(

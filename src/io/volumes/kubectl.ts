@@ -14,8 +14,8 @@ export interface Cluster {
 export interface Kubectl {
   /** Runs `kubectl` with JSON output, and validates the output. `input` is an object for `--filename=-`. */
   runJson<T>(args: readonly string[], answer: z.ZodType<T>, input?: unknown): Promise<T>;
-  /** Asks the API server whether this account has a right. */
-  isAllowed(verb: string, resource: string): Promise<boolean>;
+  /** Asks the API server whether this account has a right, such as `get pods`. */
+  isAllowed(right: string): Promise<boolean>;
   /** Deletes a resource without waiting until it is gone. Idempotent, and works even after the signal has aborted. */
   remove(kind: string, name: string): Promise<void>;
 }
@@ -35,8 +35,8 @@ export function createKubectl(
       const field = read.error.issues[0]?.path.join('.') || 'JSON';
       throw new KubectlFailed(argv.join(' '), `its answer has no ${field}`);
     },
-    isAllowed: async (verb, resource) =>
-      !isDenial(await runKubectl(buildArgv(['auth', 'can-i', verb, resource]), environment, undefined, signal)),
+    isAllowed: async (right) =>
+      !isDenial(await runKubectl(buildArgv(['auth', 'can-i', ...right.split(' ')]), environment, undefined, signal)),
     remove: async (kind, name) => {
       await runKubectl(buildArgv(['delete', kind, name, '--ignore-not-found', '--wait=false']), environment);
     },

@@ -3,11 +3,7 @@ import { CannotSnapshot, KubectlFailed } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
 import { fetchVolumeClaim, type SnapshotRequest } from './snapshot.ts';
 
-const RIGHTS = [
-  ['create', 'volumesnapshots'],
-  ['get', 'volumesnapshots'],
-  ['get', 'volumesnapshotcontents'],
-] as const;
+const RIGHTS = ['create volumesnapshots', 'get volumesnapshots', 'get volumesnapshotcontents'];
 
 const Classes = z.object({
   items: z.array(
@@ -19,9 +15,18 @@ const Classes = z.object({
 });
 
 const Mount = z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() });
-const Pods = z.object({
-  items: z.array(z.object({ spec: z.object({ volumes: z.array(Mount).default([]) }) })),
+const Pod = z.object({
+  metadata: z.object({ name: z.string() }),
+  spec: z.object({ volumes: z.array(Mount).default([]) }),
 });
+
+/** The names of the pods that have the claim among their volumes. `filters` are options of `kubectl get`. */
+export async function listMountingPods(claim: string, kubectl: Kubectl, ...filters: string[]): Promise<string[]> {
+  const { items } = await kubectl.runJson(['get', 'pods', ...filters], z.object({ items: z.array(Pod) }));
+  return items
+    .filter(({ spec }) => spec.volumes.some((each) => each.persistentVolumeClaim?.claimName === claim))
+    .map(({ metadata }) => metadata.name);
+}
 
 /**
  * Rejects with `CannotSnapshot` if a snapshot of the claim would fail, or would hold a volume that nothing uses. Classes and
@@ -33,10 +38,10 @@ export async function assertClaimCanBeSnapshotted(
 ): Promise<void> {
   const refuse = (why: string, remedy: string) => new CannotSnapshot(`${namespace}/${claim}`, why, remedy);
   const { metadata } = await fetchVolumeClaim(claim, kubectl);
-  for (const [verb, resource] of RIGHTS) {
-    if (await kubectl.isAllowed(verb, `${resource}.snapshot.storage.k8s.io`)) continue;
+  for (const right of RIGHTS) {
+    if (await kubectl.isAllowed(`${right}.snapshot.storage.k8s.io`)) continue;
     throw refuse(
-      `this account may not ${verb} ${resource}`,
+      `this account may not ${right}`,
       'Grant the rights in docs/volumes.md. In the chart, set `rbac.snapshots: true`.',
     );
   }
@@ -55,10 +60,8 @@ export async function assertClaimCanBeSnapshotted(
     );
   }
 
-  const running = ['get', 'pods', '--field-selector=status.phase=Running'];
-  const pods = await kubectl.runJson(running, Pods).catch(ignoreForbidden);
-  const mounts = pods?.items.flatMap(({ spec }) => spec.volumes);
-  if (mounts?.some((each) => each.persistentVolumeClaim?.claimName === claim) === false) {
+  const pods = await listMountingPods(claim, kubectl, '--field-selector=status.phase=Running').catch(ignoreForbidden);
+  if (pods?.length === 0) {
     throw refuse('no running pod mounts it', 'Set `claim` to the one that the server’s pod mounts, or start that pod.');
   }
 }

@@ -28,7 +28,7 @@ const Claim = z.object({
 
 const Created = z.object({ metadata: z.object({ name: z.string() }) });
 
-const Snapshot = z.object({
+export const Snapshot = z.object({
   status: z
     .object({
       /** The snapshot's point in time. Set once the storage has taken it, which may be long before it is ready. */

@@ -16,6 +16,7 @@ import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-o
 interface ApplyFlags extends VaultAccess, FenceFlags {
   readonly dryRun?: boolean;
   readonly undo?: boolean;
+  readonly replaceClaims?: boolean;
   readonly identity?: string;
   readonly only?: string;
   readonly set?: string;
@@ -36,6 +37,7 @@ export function defineApply(command: Command, act: HandlerFactory): void {
   )
     .option('--dry-run', 'check everything, show the steps, and change nothing')
     .option('--undo', 'undo the restore: the old databases get their names back')
+    .addOption(new Option('--replace-claims', 'make the Kubernetes volumes from their snapshots').conflicts('undo'))
     .option(...JOBS_OPTION)
     .addOption(new Option('--accept <hazard...>', 'for a chain: restore despite these hazards').choices(CHAIN_HAZARDS))
     .action(act<ApplyFlags>(runApply));
@@ -57,11 +59,12 @@ export async function runApply(
   flags: ApplyFlags,
   [planFile = '']: readonly string[],
 ): Promise<CommandResult> {
-  const { dryRun, undo, identity, jobs, to, binary, genesis, accept, only, set, node } = flags;
+  const { dryRun, undo, replaceClaims, identity, jobs, to, binary, genesis, accept, only, set, node } = flags;
   const request = {
     planFile,
     dryRun,
     undo,
+    replaceClaims,
     identity,
     jobs,
     fenced: toFenceConfirmation(flags),

@@ -11,6 +11,8 @@ export interface ApplyRequest {
   /** Runs the checks of the restore or the undo, and changes nothing. */
   readonly dryRun?: boolean | undefined;
   readonly undo?: boolean | undefined;
+  /** First replaces the plan's claims in Kubernetes, which a person does otherwise. */
+  readonly replaceClaims?: boolean | undefined;
   /** Absent if nobody has confirmed that the node is stopped. */
   readonly fenced?: FenceConfirmation | undefined;
   /** An age identity file, or `kms`. */

@@ -1,0 +1,68 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as z from 'zod';
+import { ClaimNotReplaced } from './errors.ts';
+import type { Kubectl } from './kubectl.ts';
+import { listMountingPods } from './preflight.ts';
+import { type RestoringClaim, Snapshot } from './snapshot.ts';
+
+/** The time of the plan that has made a claim, so that a repeated restore keeps it. */
+const PLAN_ANNOTATION = 'ledgerhold/restore-plan';
+
+const RIGHTS = ['create persistentvolumeclaims', 'delete persistentvolumeclaims', 'patch persistentvolumes'];
+
+const CurrentClaim = z.object({
+  metadata: z.object({ annotations: z.record(z.string(), z.string()).optional() }),
+  spec: z.object({ volumeName: z.string().optional() }),
+});
+
+export interface ClaimReplacement {
+  /** Rejects with `ClaimNotReplaced` while a pod names the claim, because Kubernetes would not delete it. */
+  assertUnused(): Promise<void>;
+  /** Resolves to the name of the old PersistentVolume, which is kept, if there was one. */
+  replace(signal: AbortSignal): Promise<string | undefined>;
+}
+
+/**
+ * Checks the rights and the snapshot for replacing a claim with `wanted`, and changes nothing. Undefined if this plan has
+ * replaced it already. Rejects with `ClaimNotReplaced` or `KubectlFailed`.
+ */
+export async function prepareClaimReplacement(
+  wanted: RestoringClaim,
+  plan: string,
+  kubectl: Kubectl,
+): Promise<ClaimReplacement | undefined> {
+  const { metadata, spec } = wanted;
+  const { name } = metadata;
+  const refuse = (why: string, remedy: string) => new ClaimNotReplaced(`${metadata.namespace}/${name}`, why, remedy);
+  const find = <T>(kind: string, object: string, schema: z.ZodType<T>) =>
+    kubectl.runJson(['get', kind, object, '--ignore-not-found'], schema.optional());
+  const findClaim = () => find('persistentvolumeclaim', name, CurrentClaim);
+  const current = await findClaim();
+  if (current?.metadata.annotations?.[PLAN_ANNOTATION] === plan) return undefined;
+  for (const right of RIGHTS) {
+    if (await kubectl.isAllowed(right)) continue;
+    throw refuse(`this account may not ${right}`, 'Grant that right. In the chart, set `rbac.restore: true`.');
+  }
+  if ((await find('volumesnapshot', spec.dataSource.name, Snapshot))?.status?.readyToUse !== true)
+    throw refuse(`the volume snapshot ${spec.dataSource.name} is gone or not ready`, 'Make a plan for another backup.');
+  return {
+    async assertUnused() {
+      const pods = (await listMountingPods(name, kubectl)).join(', ');
+      if (pods !== '') throw refuse(`it is used by the pod ${pods}`, 'Scale its owner to 0, then run this again.');
+    },
+    async replace(signal) {
+      const old = current?.spec.volumeName;
+      const keep = JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+      if (old !== undefined) await kubectl.runJson(['patch', 'persistentvolume', old, `--patch=${keep}`], z.object({}));
+      await kubectl.remove('persistentvolumeclaim', name);
+      for (let seconds = 0; (await findClaim()) !== undefined; seconds += 1) {
+        if (seconds === 120) throw refuse('it is still there after its deletion', 'Stop what holds or creates it.');
+        await sleep(1000, undefined, { signal }).catch(() => signal.throwIfAborted());
+      }
+      const annotations = { ...metadata.annotations, [PLAN_ANNOTATION]: plan };
+      const marked = { ...wanted, metadata: { ...metadata, annotations } };
+      await kubectl.runJson(['create', '--filename=-'], z.object({}), marked);
+      return old;
+    },
+  };
+}
