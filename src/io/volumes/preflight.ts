@@ -18,23 +18,27 @@ const Mount = z.object({ persistentVolumeClaim: z.object({ claimName: z.string()
 const Pod = z.object({
   metadata: z.object({ name: z.string() }),
   spec: z.object({ volumes: z.array(Mount).default([]) }),
+  status: z.object({ podIPs: z.array(z.object({ ip: z.string() })).optional() }).optional(),
 });
 
-/** The names of the pods that have the claim among their volumes. `filters` are options of `kubectl get`. */
-export async function listMountingPods(claim: string, kubectl: Kubectl, ...filters: string[]): Promise<string[]> {
+/** Lists the namespace's pods, and whether each has the claim among its volumes. `filters`: options of `kubectl get`. */
+export async function listPods(claim: string, kubectl: Kubectl, ...filters: string[]) {
   const { items } = await kubectl.runJson(['get', 'pods', ...filters], z.object({ items: z.array(Pod) }));
-  return items
-    .filter(({ spec }) => spec.volumes.some((each) => each.persistentVolumeClaim?.claimName === claim))
-    .map(({ metadata }) => metadata.name);
+  return items.map(({ metadata, spec, status }) => ({
+    name: metadata.name,
+    addresses: status?.podIPs?.map(({ ip }) => ip) ?? [],
+    hasClaim: spec.volumes.some((each) => each.persistentVolumeClaim?.claimName === claim),
+  }));
 }
 
 /**
- * Rejects with `CannotSnapshot` if a snapshot of the claim would fail, or would hold a volume that nothing uses. Classes and
- * pods are checked only if this account may list them, because a snapshot does not need that right.
+ * Rejects with `CannotSnapshot` if a snapshot of the claim would fail, or would hold a volume that nothing uses, or not
+ * the server at `serverAddress`. Classes and pods are checked only if this account may list them: a snapshot needs neither.
  */
 export async function assertClaimCanBeSnapshotted(
   { claim, namespace, snapshotClass }: Pick<SnapshotRequest, 'claim' | 'namespace' | 'snapshotClass'>,
   kubectl: Kubectl,
+  serverAddress = '',
 ): Promise<void> {
   const refuse = (why: string, remedy: string) => new CannotSnapshot(`${namespace}/${claim}`, why, remedy);
   const { metadata } = await fetchVolumeClaim(claim, kubectl);
@@ -60,9 +64,15 @@ export async function assertClaimCanBeSnapshotted(
     );
   }
 
-  const pods = await listMountingPods(claim, kubectl, '--field-selector=status.phase=Running').catch(ignoreForbidden);
-  if (pods?.length === 0) {
+  const pods = await listPods(claim, kubectl, '--field-selector=status.phase=Running').catch(ignoreForbidden);
+  if (pods?.some(({ hasClaim }) => hasClaim) === false) {
     throw refuse('no running pod mounts it', 'Set `claim` to the one that the server’s pod mounts, or start that pod.');
+  }
+  // Pods in the host's network share an address. One that no pod has says nothing: a pod may have several networks.
+  const servers = pods?.filter(({ addresses }) => addresses.includes(serverAddress)) ?? [];
+  if (servers[0] !== undefined && !servers.some(({ hasClaim }) => hasClaim)) {
+    const why = `the database answers from the pod ${servers[0].name}, which does not mount it`;
+    throw refuse(why, 'Set `claim` to that pod’s. A failover changes it.');
   }
 }
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { ClaimNotReplaced } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
-import { listMountingPods } from './preflight.ts';
+import { listPods } from './preflight.ts';
 import { type RestoringClaim, Snapshot } from './snapshot.ts';
 
 /** The time of the plan that has made a claim, so that a repeated restore keeps it. */
@@ -47,8 +47,8 @@ export async function prepareClaimReplacement(
     throw refuse(`the volume snapshot ${spec.dataSource.name} is gone or not ready`, 'Make a plan for another backup.');
   return {
     async assertUnused() {
-      const pods = (await listMountingPods(name, kubectl)).join(', ');
-      if (pods !== '') throw refuse(`it is used by the pod ${pods}`, 'Scale its owner to 0, then run this again.');
+      const pod = (await listPods(name, kubectl)).find(({ hasClaim }) => hasClaim);
+      if (pod) throw refuse(`it is used by the pod ${pod.name}`, 'Scale its owner to 0, then run this again.');
     },
     async replace(signal) {
       const old = current?.spec.volumeName;

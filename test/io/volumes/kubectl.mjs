@@ -1,6 +1,6 @@
 // A stand-in of `kubectl` for volumes and their snapshots. The folder CLUSTER has a folder with files for each claim, and for
 // each snapshot a copy of it and a JSON file. A file named `slow`, `locked` or `stuck-CLAIM` there makes snapshots fail,
-// and so does `no-rights`, `no-class` or `no-pod`.
+// and so does `no-rights`, `no-class`, `no-pod` or `a-failover`.
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -122,7 +122,9 @@ const VERBS = {
   },
   'get pods': () => {
     const volumes = readdirSync(claimed('')).map((claimName) => ({ persistentVolumeClaim: { claimName } }));
-    answer({ items: isSet('no-pod') ? [] : [{ metadata: { name: 'postgres-0' }, spec: { volumes } }] });
+    const primary = { metadata: { name: 'postgres-1' }, spec: {}, status: { podIPs: [{ ip: '127.0.0.1' }] } };
+    const pods = [{ metadata: { name: 'postgres-0' }, spec: { volumes } }, ...(isSet('a-failover') ? [primary] : [])];
+    answer({ items: isSet('no-pod') ? [] : pods });
   },
   'get pvc': () => process.stdout.write(claimOf(name).spec.volumeName),
   'get volumesnapshot': () => answer(snapshotOf(name)),

@@ -76,13 +76,14 @@ export async function awaitSnapshotAndStoreReference(
 }
 
 /** Rejects with `VolumeNotWhole` if a server started from a snapshot of its volume could lose data. */
-export async function assertPostgresSafeToSnapshot(
+export async function inspectPostgresForSnapshot(
   component: string,
   source: PostgresSource,
   options: ToolOptions & { readonly signal: AbortSignal },
-): Promise<void> {
+): Promise<{ readonly serverAddress: string }> {
   const session = await openSession(parseConnection(source), options);
   try {
+    const serverAddress = await queryRequiredValue(session, "SELECT coalesce(host(inet_server_addr()), 'socket')");
     if ((await queryRequiredValue(session, "SELECT current_setting('fsync')")) !== 'on') {
       throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
     }
@@ -99,6 +100,7 @@ export async function assertPostgresSafeToSnapshot(
     if (await isLogOnAnotherVolume(session)) {
       throw new VolumeNotWhole(component, 'its server has `pg_wal` on another volume than its data folder');
     }
+    return { serverAddress };
   } finally {
     await session.close();
   }

@@ -7,7 +7,7 @@ import { assertClaimCanBeSnapshotted } from '../../../io/volumes/preflight.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import {
-  assertPostgresSafeToSnapshot,
+  inspectPostgresForSnapshot,
   snapshotKubernetesVolumes,
   startKubernetesVolumeSnapshot,
 } from '../capture/volumes.ts';
@@ -19,10 +19,11 @@ export const openEbs = async () => (await import('../../../aws/volumes/open.ts')
 export const assertVolumeCanBeSnapshotted = async (
   volume: Volume,
   { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
+  serverAddress?: string,
 ): Promise<unknown> =>
   'ebs' in volume
     ? (await openEbs()).look(volume)
-    : assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal));
+    : assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), serverAddress);
 
 /** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
 export async function assertDatabaseVolumeSafeToSnapshot(
@@ -31,8 +32,8 @@ export async function assertDatabaseVolumeSafeToSnapshot(
   volume: Volume,
   options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<void> {
-  await assertVolumeCanBeSnapshotted(volume, options);
-  await assertPostgresSafeToSnapshot(component, source, options);
+  const { serverAddress } = await inspectPostgresForSnapshot(component, source, options);
+  await assertVolumeCanBeSnapshotted(volume, options, serverAddress);
 }
 
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */

@@ -96,6 +96,7 @@ nodes:
     ['no-rights', 'may not create volumesnapshots'],
     ['no-class', 'no default VolumeSnapshotClass'],
     ['no-pod', 'no running pod mounts it'],
+    ['a-failover', 'answers from the pod postgres-1, which does not mount it'],
   ])('is refused before the writers stop in a cluster with %s', async (flag, why) => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(join(folder, 'stop.yaml'), config.replace("stop: 'true'", 'stop: touch stopped'));
