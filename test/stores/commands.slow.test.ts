@@ -8,10 +8,11 @@ import {
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { parse, stringify } from 'yaml';
 import { createS3Client } from '../../src/aws/s3/client.ts';
-import { formatVaultLocation } from '../../src/features/shared/vaults.ts';
+import { formatVaultLocation, openPlanVault } from '../../src/features/shared/vaults.ts';
 import { createKeyFileSigner } from '../../src/local/key-file-signer.ts';
 import { type ChainCli, startChainCli } from '../support/chain/cli.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { loadTestContext } from '../support/context.ts';
 import { isInstalled, STORE_SERVERS, type StoreServer, startStoreServer } from '../support/emulators/stores.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { appendEvent, queryValue, startVolumeDatabases } from '../support/sets/volume-databases.ts';
@@ -119,12 +120,18 @@ async function succeed(...args: string[]): Promise<string> {
       expect(JSON.parse((await run('doctor')).stdout).findings).toContainEqual(
         expect.objectContaining({ check: 'second-store', level: 'ok' }),
       );
+      // A plan has no endpoint. Opening makes no request.
+      const planned = await openPlanVault(await loadTestContext({ cwd: fixture.cwd }), {
+        vault: 'azure://acme/backups/',
+      });
+      expect(planned.server).toMatch(/^localhost:/);
       await succeed('serve', '--once');
       const query = (sql: string) => queryValue(postgres.url('participant'), sql);
       for (const [index, source] of [vault, secondVault].entries()) {
         await query('DROP SCHEMA public CASCADE');
-        await succeed('restore', 'plan', '--vault', formatVaultLocation(source, String), '--out', `${index}.json`);
-        await succeed('restore', 'apply', `${index}.json`, '--fenced');
+        const address = formatVaultLocation(source, String);
+        await succeed('restore', 'plan', '--vault', address, '--out', `${index}.json`);
+        await succeed('restore', 'apply', `${index}.json`, '--vault', address, '--fenced');
         expect(await query('SELECT max(ts) AS value FROM common_sequenced_events')).toBe('1000');
       }
     });

@@ -110,7 +110,9 @@ export async function openPlanVault(ctx: PlanVaultContext, plan: { readonly vaul
   const named = await openVaultAt(ctx, address);
   const loaded = hasBucketSettings(address) ? undefined : ctx.findConfig();
   const configured = loaded && (await openVault(loaded.config.vault, loaded));
-  return configured?.url === named.url ? (ctx.watchVault?.(configured) ?? configured) : named;
+  if (configured?.url === named.url) return ctx.watchVault?.(configured) ?? configured;
+  const second = loaded?.config.secondVault && (await openVault(loaded.config.secondVault, loaded));
+  return second?.url === named.url ? second : named;
 }
 
 /** Whether a vault's address has a Region or an endpoint. `Vault.url`, and thus a plan, has neither. */
