@@ -68,7 +68,7 @@ async function fillSpliceValues({ server, endpoint, oauth, client }: DemoNetwork
     .replaceAll('cnadmin@postgres/', `postgres@127.0.0.1:${server.port}/`)
     .replace('cantonnet_validator', 'validator')
     .replace('participant_put-your-migration-id-here', 'participant');
-  const hosts = [...text.matchAll(/:\/\/(?:\w+@)?([^:/]+)/g)].map(([, host]) => host);
+  const hosts = [...text.matchAll(/:\/\/(?:\w+@)?([\w.-]+)/g)].map(([, host]) => host);
   if (hosts.some((host = '') => !/^127\.|localhost$/.test(host)))
     throw new Error(`values-splice.yaml names new hosts: ${hosts}`);
   return parse(text);

@@ -135,7 +135,8 @@ export function startContainer(
     ['mount', '-t', 'proc', 'proc', `${root}/proc`],
     ...mounts.map(({ source, mountPath, readOnly = false }) => bind(source, mountPath, readOnly)),
     ...(isRootWritable ? [] : [['mount', '-o', 'remount,bind,ro', root]]),
-    ['exec', 'chroot', root, ...asUser, 'env', '-i', `--chdir=${image.workdir}`, ...variables, ...argv],
+    // As in runc, root enters the working folder, which the user may not be allowed to.
+    ['exec', 'chroot', root, 'env', `--chdir=${image.workdir}`, ...asUser, 'env', '-i', ...variables, ...argv],
   ];
   const script = `bind() {
       [ -e "$1" ] || return 0
