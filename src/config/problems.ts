@@ -85,7 +85,7 @@ function toFindings(issue: Issue, parentPath: Path, sourceMap: SourceMap): Findi
     case 'invalid_key':
       return [{ path, message: `${issue.issues[0]?.message ?? 'not a valid name'}`, atKey: true }];
     case 'invalid_type':
-      return [{ path, message: describeTypeMismatch(issue.expected, sourceMap.getValue(path)) }];
+      return [{ path, message: describeTypeMismatch(issue.expected, sourceMap.getValue(path), path) }];
     default:
       return [{ path, message: issue.message }];
   }
@@ -113,8 +113,10 @@ function toFindingsOfClosestUnionVariant(
 const isWrongTypeAtRoot = (issue: Issue): boolean =>
   issue.path.length === 0 && (issue.code === 'invalid_type' || issue.code === 'invalid_value');
 
-function describeTypeMismatch(expected: string, value: unknown): string {
+function describeTypeMismatch(expected: string, value: unknown, path: Path): string {
   if (value === undefined) return MISSING;
+  if (expected === 'object' && /password|passphrase|secret|accessKey/i.test(String(path.at(-1))))
+    return 'write { env: NAME } or { file: PATH }, not the secret itself';
   const quote = expected === 'string' && typeof value === 'number' ? ': put it in quotes' : '';
   return `should be ${TYPES[expected] ?? expected}${quote}`;
 }

@@ -131,7 +131,7 @@ function findNodeProblems(document: Document): TextProblem[] {
 
   function walkAlias(alias: Node & { readonly source: string }): number {
     const anchor = anchors.get(alias.source);
-    if (anchor === undefined) report(alias, `there is no anchor &${alias.source} before this alias`);
+    if (anchor === undefined) report(alias, 'this alias has no anchor: put a text that begins with * in quotes');
     else if (anchor.extent === undefined) report(alias, `this alias makes &${alias.source} contain itself`);
     values += anchor?.extent?.values ?? 0;
     return anchor?.extent?.depth ?? 0;

@@ -9,6 +9,7 @@ import {
 } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
+import { isSameVault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import type { SecondVaultState } from '../../vault/copies/inspect-copy.ts';
@@ -34,6 +35,8 @@ export const secondVaultCheck: Check = {
     const { secondVault } = ctx.config;
     if (secondVault === undefined) return [];
     const second = await openVault(secondVault, ctx);
+    if (isSameVault(second, ctx.vault))
+      return [toWarnFinding(`${second.url} is the vault itself, not a copy`, 'Name another place as `secondVault`.')];
     const nodes = [...ctx.setNodes, ...ctx.chains, ...listChainCompanionNodes({ nodes: ctx.chains })];
     return mapConcurrent(nodes, async ({ name }) => {
       const found = await withTimeLimit(SECOND_VAULT_TIMEOUT_SECONDS, ctx.signal, async () => {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { Document, isMap, visit } from 'yaml';
 import * as z from 'zod';
 import { parseConfig } from '../../config/parse.ts';
@@ -64,6 +64,8 @@ export async function createWorkingConfig(
     request.vault === undefined
       ? { folder: await chooseUnoccupiedVaultFolder(file) }
       : parseVaultLocation(request.vault, ctx.resolvePath('.'));
+  if (vault.folder !== undefined && !relative(path(vault.folder), file).startsWith('..'))
+    throw new UsageError('the config and its keys would be inside the vault', 'Give --vault a folder of its own.');
   const { vault: opened, probe } = await openStore(vault, { path });
   if (request.vault !== undefined) await probe(false);
   if ((await opened.stat(FORMAT_KEY)) !== undefined) {

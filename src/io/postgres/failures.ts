@@ -45,13 +45,13 @@ const FAILURES: readonly FailureRule[] = [
     codes: /^$/,
     pattern: /no password supplied|the URL has no password/,
     error: WrongPassword,
-    remedy: 'Write the password into the URL. PGPASSWORD and password files on this machine are not read.',
+    remedy: 'Write the password into the URL, or name it as `password`. PGPASSWORD and ~/.pgpass are not read.',
   },
   {
     codes: /^28P01$/,
     pattern: /password authentication failed/,
     error: WrongPassword,
-    remedy: 'Correct the user or the password in the URL.',
+    remedy: 'Correct the user or the password in the URL, or the secret that `password` names.',
   },
   {
     codes: /^28/,

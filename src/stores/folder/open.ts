@@ -30,6 +30,13 @@ async function probeFolder(folder: string, toAbsolutePath: ToAbsolutePath): Prom
   const target = toAbsolutePath(folder);
   await assertFileSystemSupportsVault(target);
   if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
+  if (/^(\w+:\/\/|\$)/.test(folder)) {
+    const remedy = 'Write a plain path. For a bucket, write `s3`, `gcs` or `azure` in place of `folder`.';
+    throw new FolderTaken(
+      `the folder ${folder} is an address or a variable, and would be created as ${target}`,
+      remedy,
+    );
+  }
   await assertFolderStillMounted(folder, toAbsolutePath);
   await assertOnlyVaultFiles(target);
   // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.

@@ -6,7 +6,13 @@ import { AsOf, type VaultKind } from '../kind.ts';
 export const AwsAccount = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account in quotes' });
 
 export const S3Settings = z.strictObject({
-  bucket: z.string().min(3).max(63),
+  bucket: z
+    .string()
+    .min(3)
+    .max(63)
+    .refine((name) => name.startsWith('arn:') || !name.includes('/'), {
+      error: 'write only the name of the bucket, without s3://. A path goes into `prefix`',
+    }),
   prefix: z.string().optional(),
   region: z
     .string()
@@ -16,7 +22,7 @@ export const S3Settings = z.strictObject({
     .optional(),
   account: AwsAccount.optional().describe('Expected owner of the bucket, checked on every call'),
   endpoint: z
-    .url({ protocol: /^https?$/ })
+    .url({ protocol: /^https?$/, error: 'write a web address, such as https://minio.example.com:9000' })
     .optional()
     .describe('Address of an S3 server other than AWS'),
   pathStyle: z.boolean().optional().describe('Put the bucket into the path of the URL, which such servers often need'),

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -208,4 +208,21 @@ describe('a node that requires authentication', () => {
     expect([exit, stdout]).toEqual([2, expect.stringMatching(/`auth`.*env/)]);
     expect(stdout).not.toContain('sentinel');
   });
+});
+
+test('doctor warns of a second vault that is the vault itself', async () => {
+  const { url } = await node();
+  await configure(url, [url], '\nsecondVault: { folder: vault/ }');
+  expect((await cli(['doctor'])).json()['findings']).toContainEqual(
+    expect.objectContaining({ level: 'warn', text: expect.stringContaining('is the vault itself') }),
+  );
+});
+
+test.each(['s3://backups/x', '$HOME/vault'])('backup creates no local folder named %s', async (folder) => {
+  const { url } = await node();
+  await configure(url, [url]);
+  const file = join(cwd, 'ledgerhold.yaml');
+  await writeFile(file, (await readFile(file, 'utf8')).replace('./vault', JSON.stringify(folder)));
+  expect((await cli(['backup'])).stdout).toContain('is an address or a variable');
+  expect(await readdir(cwd)).not.toContain(folder.split('/')[0]);
 });

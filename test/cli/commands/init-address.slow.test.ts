@@ -50,6 +50,10 @@ describeWithPostgres('init with an address', () => {
       const { status, stderr } = await run(folder.path, ['init', wrong]);
       expect([status, stderr.includes(password), stderr.includes('wrong-one')]).toEqual([2, false, false]);
     }
+    expect(await run(folder.path, ['init', url, '--vault', '.'])).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('inside the vault'),
+    });
     expect(await readdir(folder.path)).toEqual([]);
     const text = await expectProtected(folder.path, [url.replace(`:${password}`, '')], { PGPASSWORD: password });
     expect(text).toContain('Canton participant');

@@ -101,6 +101,8 @@ function toPostgresConfig(
     sslRootCert === undefined || via !== undefined || !sslMode.startsWith('verify')
       ? url
       : url.replace(/(?<=[?&]sslrootcert=)[^&]*/, () => encodeURIComponent(ctx.resolvePath(sslRootCert)));
+  // The config takes an address without a host only from a file.
+  if (!URL.canParse(absolute)) return { url: hide(absolute), ...(via !== undefined && { via }) };
   return {
     url: setPassword(absolute, ''),
     ...(password !== undefined && { password: hide(password) }),

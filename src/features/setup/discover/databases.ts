@@ -67,6 +67,22 @@ function chooseCopyInUse(copies: readonly Inspected[]): Inspected {
   );
 }
 
+/** Also accepts JDBC's form, with the login as parameters. Without a database, the URL names `postgres`. */
+export function toDatabaseUrl(address: string): string {
+  const [, scheme, server, query = ''] = /^(\w+:\/\/)([^@?]*)\?((?:.*&)?(?:user|password)=.*)$/s.exec(address) ?? [];
+  const parameters = new URLSearchParams(query);
+  const login = ['user', 'password'].map((name) => encodeURIComponent(parameters.get(name) ?? '')).join(':');
+  for (const name of ['user', 'password', 'ApplicationName']) parameters.delete(name);
+  parameters.delete('currentSchema', 'public');
+  const url =
+    scheme === undefined
+      ? address
+      : `${scheme}${login}@${server}${parameters.size > 0 ? `?${parameters.toString()}` : ''}`;
+  return encodeUrlPassword(
+    url.replace(/^(.*@[^@?]*)\/(\?[^@]*)?$/s, '$1$2').replace(/^(.*@[^/?@]*)(\?[^@]*)?$/s, '$1/postgres$2'),
+  );
+}
+
 async function inspectServer(ctx: DiscoveryContext, address: string, via: string | undefined): Promise<Inspected[]> {
   const parse = (url: string) => parseConnection({ url, ...(via !== undefined && { via }) });
   const withSession = async <T>(url: string, work: (session: Session) => Promise<T>): Promise<T> => {
@@ -83,9 +99,10 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
       await assertNotReplica(session, parse(url));
       return { url, rows: await session.queryRows(LIST_DATABASES) };
     });
-  const given = encodeUrlPassword(address.replace(/^(.*@[^/?@]*)\/?(\?[^@]*)?$/s, '$1/postgres$2'));
+  const given = toDatabaseUrl(address);
   const { host, port, user, database, password } = parse(given);
-  const first = password === undefined ? setPassword(given, ctx.childEnv['PGPASSWORD'] ?? '') : given;
+  const first =
+    password === undefined ? setPassword(given, ctx.childEnv['PGPASSWORD']?.replace(/[\r\n]+$/, '') ?? '') : given;
   const { url: login, rows } = await list(first)
     .catch(async (error: unknown) => {
       if (!(error instanceof WrongPassword) || ctx.ask === undefined) throw error;
