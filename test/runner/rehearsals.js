@@ -8,12 +8,16 @@ export const REHEARSAL_GROUPS = [
     'io/postgres/every-version.slow',
     'emulators/delivery.slow',
     'emulators/member-api.slow',
+    'scripts/release.slow',
+    'acceptance/bad-endpoint.slow',
   ],
   [
     'emulators/runbooks.slow',
     'acceptance/bad-database.slow',
     'emulators/redeploy-second-vault.slow',
     'acceptance/postgres-versions.slow',
+    'acceptance/verify-with-public-key.slow',
+    'acceptance/bad-disk.slow',
   ],
   [
     'acceptance/own-cdk-app.slow',
@@ -21,6 +25,7 @@ export const REHEARSAL_GROUPS = [
     'emulators/redeploy-nodes.slow',
     'emulators/multichain.slow',
     'acceptance/one-backup-per-time.slow',
+    'cli/commands/chain/memory.slow',
   ],
 ].map((names) => names.map((name) => `test/${name}.test.ts`));
 
