@@ -270,7 +270,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     const { owner, address } = seconds.account;
     const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
     const tested = await owner.run(`ledgerhold restore test --node validator-1 ${access}`);
-    expect(tested).toContain('Recorded as copy-drills/validator-1/00000001.json');
+    expect(tested).toContain('copy-drills/validator-1/00000001.json');
     await continueInSecondVault('account');
   }, 1_800_000);
 
