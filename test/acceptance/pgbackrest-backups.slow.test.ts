@@ -143,7 +143,7 @@ nodes:
     await rm(join(cwd, 'vault'), { recursive: true });
   });
 
-  test('is backed up under load, refused in the wrong order, and restored by the printed steps', async () => {
+  test('a validator is backed up by pgBackRest under load, refused in the wrong order, and restored by the printed steps', async () => {
     network.start();
     await network.oneEvent();
     await configure('typo');

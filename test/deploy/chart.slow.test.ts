@@ -54,7 +54,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     return join(folder, name);
   };
 
-  test('passes helm lint, and has the package’s version', () => {
+  test('the Helm chart passes helm lint, and has the package’s version', () => {
     expect(runProgram(['helm', 'lint', '--strict', CHART, '--values', write('values.yaml', [EVERYTHING])])).toContain(
       '0 chart(s) failed',
     );
@@ -62,24 +62,27 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(parse(read(`${CHART}/Chart.yaml`))).toMatchObject({ version, appVersion: version });
   });
 
-  test('fits the schemas of Kubernetes, with all values and with the fewest', () => {
+  test('the Helm chart fits the schemas of Kubernetes, with all values and with the fewest', () => {
     const all = [...resources, ...renderChart({ config: 'network: acme' })];
     const builtIn = all.filter(({ kind }) => !['ServiceMonitor', 'PrometheusRule'].includes(kind));
     const report = runProgram(['kubernetes-validate', '--strict', write('built-in.yaml', builtIn)]);
     expect(report.match(/ passed for /g)).toHaveLength(builtIn.length);
   });
 
-  test.each(['ServiceMonitor', 'PrometheusRule'])('its %s fits the schema of the Prometheus Operator', (kind) => {
-    const definition = parse(
-      readFileSync(join(CHART_TOOLS, `${kind.toLowerCase()}s.yaml`), 'utf8'),
-      forbidUnknownFields,
-    );
-    const ajv = new Ajv({ strict: false, validateFormats: false, code: { regExp: toGoRegExp } });
-    ajv.validate(definition.spec.versions[0].schema.openAPIV3Schema, findResource(resources, kind));
-    expect(ajv.errors).toBeNull();
-  });
+  test.each(['ServiceMonitor', 'PrometheusRule'])(
+    'the Helm chart’s %s fits the schema of the Prometheus Operator',
+    (kind) => {
+      const definition = parse(
+        readFileSync(join(CHART_TOOLS, `${kind.toLowerCase()}s.yaml`), 'utf8'),
+        forbidUnknownFields,
+      );
+      const ajv = new Ajv({ strict: false, validateFormats: false, code: { regExp: toGoRegExp } });
+      ajv.validate(definition.spec.versions[0].schema.openAPIV3Schema, findResource(resources, kind));
+      expect(ajv.errors).toBeNull();
+    },
+  );
 
-  test('its rules are valid, and look only at the release’s own Service', () => {
+  test('the Helm chart’s rules are valid, and look only at the release’s own Service', () => {
     const { spec } = findResource(resources, 'PrometheusRule');
     expect(runProgram(['promtool', 'check', 'rules', write('rules.yaml', [spec])])).toContain('SUCCESS');
     const scopes = JSON.stringify(spec)
@@ -141,7 +144,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     [{ config: 'network: acme', ingress: { enabled: true } }, 'ingress needs `console` in the config'],
     [{ config: 'network: acme', image: {} }, 'image.repository is missing'],
     [{ config: 'network: acme', secret: ['keys'] }, 'secret'],
-  ])('refuses the values %j', (values, message) => {
+  ])('the Helm chart refuses the values %j', (values, message) => {
     expect(() => renderChart(values)).toThrow(message);
   });
 });
@@ -157,7 +160,7 @@ describeWithPrograms(['dockerfile-utils', 'check-jsonschema'], 'the image and it
     expect(runProgram(['dockerfile-utils', 'lint', file])).toBe('');
   });
 
-  test('the service fits the compose specification, and runs the image’s command as its user', () => {
+  test('the Compose service fits the compose specification, and runs the image’s command as its user', () => {
     const file = 'deploy/compose/compose.yaml';
     expect(runProgram(['check-jsonschema', '--builtin-schema', 'vendor.compose-spec', file])).toContain('ok');
     const { command, user } = readImage();
@@ -168,7 +171,7 @@ describeWithPrograms(['dockerfile-utils', 'check-jsonschema'], 'the image and it
     });
   });
 
-  test('its config is valid once the placeholders are replaced', async () => {
+  test('the Compose example’s config is valid once the placeholders are replaced', async () => {
     const { recipient } = await generateAgeIdentity();
     const text = read('deploy/compose/ledgerhold.yaml')
       .replace('age1-put-your-recipient-here', recipient)

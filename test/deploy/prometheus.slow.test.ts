@@ -118,7 +118,7 @@ function defineScrapeTests() {
     await fixture.stop();
   });
 
-  test('fires an alert for the failed run, while serve stays live', async () => {
+  test('Prometheus fires an alert for the failed run, while serve stays live', async () => {
     const { metric } = await waitForSeries('ALERTS{alertname="LedgerholdRunFailed", alertstate="firing"}');
     expect(metric).toMatchObject({ network: 'acme', subject: 'broken', severity: 'warning' });
     expect(await query('ALERTS{subject="validator-1"}')).toEqual([]);

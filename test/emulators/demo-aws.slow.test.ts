@@ -71,24 +71,24 @@ async function expectNothingLeft(output: string): Promise<void> {
 }
 
 describe('npm run demo:aws refuses to start', () => {
-  test('without Python', async () => {
+  test('the AWS demo refuses to start without Python', async () => {
     const result = await waitForResult(start([], { LEDGERHOLD_CACHE: join(folder, 'cache'), PATH: folder }));
     expect(result).toMatchObject({ status: 2, stderr: expect.stringMatching(/needs Python 3.*\n +Install it/) });
   });
 
-  test('on a port in use', async () => {
+  test('the AWS demo refuses to start on a port in use', async () => {
     const result = await waitForResult(start(['--port', new URL(trap.origin).port]));
     expect(result).toMatchObject({ status: 2, stderr: expect.stringMatching(/is in use\n.*leave out --port/) });
   });
 
-  test('the console, if no demo is kept', async () => {
+  test('the AWS demo refuses to start the console if no demo is kept', async () => {
     const result = await waitForResult(start(['--console']));
     expect(result).toMatchObject({ status: 2, stderr: expect.stringContaining('-- --keep') });
   });
 });
 
 describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
-  test('removes everything after Ctrl-C', async () => {
+  test('the AWS demo removes everything after Ctrl-C', async () => {
     const child = start(['--keep']);
     child.stdout.on('data', (text: Buffer) => text.includes('MiniStack on') && child.kill('SIGINT'));
     const { status, stdout, stderr } = await waitForResult(child);
@@ -126,7 +126,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     const runOnVault = (...args: string[]) =>
       run(...args, '--vault', deployment.vault, '--public-key', deployment.publicKey);
 
-    test('prints all parts on one screen, with room for the 4 lines of npm', () => {
+    test('the AWS demo prints all parts on one screen, with room for the 4 lines of npm', () => {
       const lines = result.stdout.trimEnd().split('\n');
       expect(lines.length).toBeLessThanOrEqual(20);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
@@ -135,7 +135,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       );
     });
 
-    test('leaves a healthy vault, which the console can open', async () => {
+    test('the AWS demo leaves a healthy vault, which the console can open', async () => {
       expect(await runOnVault('status', '--check')).toMatchObject({ status: 0 });
       const child = start(['--console']);
       child.stdout.once('data', () => child.kill('SIGINT'));
@@ -161,7 +161,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect((await runOnVault('verify')).json).toMatchObject({ code: 'PROVEN', findings: [] });
     });
 
-    test('lets the member list its files, and notice a loss', async () => {
+    test('the AWS demo lets the member list its files, and notice a loss', async () => {
       expect((await run('member', 'files')).json).toMatchObject({ chains: [{ files: [{ lastBlock: 28 }] }] });
       const Key = 'ledgerhold/demo/bank-a/chain/consortium/manifests/00000001.json';
       await s3.send(new DeleteObjectCommand({ Bucket: 'bank-a-chain', Key }));
@@ -216,7 +216,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       });
     });
 
-    test('is removed by --stop', async () => {
+    test('the AWS demo is removed by --stop', async () => {
       expect(await waitForResult(start(['--stop']))).toMatchObject({ status: 0, stdout: 'Everything is removed.\n' });
       await expectNothingLeft(result.stdout);
     });

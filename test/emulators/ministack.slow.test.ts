@@ -72,11 +72,11 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await listVaultKeys(network)).toEqual(before);
   });
 
-  test('deploys again without a change', async () => {
+  test('the stack deploys again without a change', async () => {
     expect(await network.app.cdk('deploy', '--require-approval', 'never')).toContain('(no changes)');
   });
 
-  test('is not destroyed by accident, and leaves the vault and its keys behind', async () => {
+  test('the stack is not destroyed by accident, and leaves the vault and its keys behind', async () => {
     const { Stacks = [] } = await cloudFormation.send(new DescribeStacksCommand({ StackName }));
     expect(Stacks[0]?.EnableTerminationProtection).toBe(true);
     await cloudFormation.send(

@@ -104,7 +104,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     await moto?.[Symbol.asyncDispose]();
   });
 
-  test('backs up stage by stage, waits between polls, and writes the manifest', async () => {
+  test('the backup workflow backs up stage by stage, waits between polls, and writes the manifest', async () => {
     const { functions, names, calls } = steps();
     moto.become(functions);
     expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
@@ -113,7 +113,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(calls[0]?.input).toMatchObject({ holder: expect.stringContaining(':execution:backup:') });
   });
 
-  test('retries temporary errors, matched by class name', async () => {
+  test('the backup workflow retries temporary errors, matched by class name', async () => {
     const { functions, names } = steps((call, times) => {
       if (call === 'startCapture participant' && times < 3) throw AWAY;
     });
@@ -122,7 +122,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(names().filter((name) => name === 'startCapture participant')).toHaveLength(3);
   });
 
-  test('gives up when the retries are used up', async () => {
+  test('the backup workflow gives up when the retries are used up', async () => {
     const { functions, names } = steps((call) => {
       if (call === 'startCapture participant') throw AWAY;
     });
@@ -140,7 +140,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     ]);
   });
 
-  test('does not retry a permanent error, records it, and fails with it', async () => {
+  test('the backup workflow does not retry a permanent error, records it, and fails with it', async () => {
     const { functions, names, calls } = steps((call) => {
       if (call === 'startCapture mediator') throw new NotInLambda('no Lambda can dump it', 'Dump it elsewhere.');
     });
@@ -153,7 +153,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(calls.at(-1)?.input).toMatchObject({ fence: 1, failure: { Error: 'NotInLambda' } });
   });
 
-  test('fails with the first error even if recording the failure fails too', async () => {
+  test('the backup workflow fails with the first error even if recording the failure fails too', async () => {
     const { functions } = steps((call) => {
       if (call === 'planWaves') throw new NotInLambda('first', '');
       if (call === 'failRun') throw new NotInLambda('second', '');
@@ -163,7 +163,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotInLambda', cause: expect.stringContaining('first') });
   });
 
-  test('does nothing if the scheduled time already has a backup', async () => {
+  test('the backup workflow does nothing if the scheduled time already has a backup', async () => {
     const { functions, names } = steps();
     moto.become({
       ...functions,
@@ -173,7 +173,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(names()).toEqual([]);
   });
 
-  test('times out a slow task, and records why', async () => {
+  test('the backup workflow times out a slow task, and records why', async () => {
     const { functions, names, calls } = steps((call) => (call === 'sealManifest' ? pause(4) : undefined));
     moto.become(functions);
     const machine = definition();
@@ -184,14 +184,14 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     expect(calls.at(-1)).toMatchObject({ call: 'failRun', input: { failure: { Error: 'States.Timeout' } } });
   });
 
-  test('stops a run that exceeds its overall time limit', async () => {
+  test('the backup workflow stops a run that exceeds its overall time limit', async () => {
     const { functions } = steps();
     moto.become({ ...functions, pollCapture: async () => ({ ended: false, waitSeconds: 1 }) });
     const short = await moto.create('short', { ...definition(), TimeoutSeconds: 3 });
     expect(await runStateMachine(moto.sfn, short, { run })).toMatchObject({ status: 'TIMED_OUT' });
   });
 
-  test('starts only once for the same name and input, and refuses that name with other input', async () => {
+  test('the backup workflow starts only once for the same name and input, and refuses that name with other input', async () => {
     const { functions, names } = steps();
     moto.become(functions);
     const start = (slot: string) =>

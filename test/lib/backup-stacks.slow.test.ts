@@ -47,7 +47,7 @@ describe('a network’s stacks', () => {
     small?.hasResourceProperties('AWS::S3::Bucket', { Tags: Match.arrayWith(tags) });
   });
 
-  test('only its state machine and keys have fixed names', () => {
+  test('only a stack’s state machine and keys have fixed names', () => {
     small?.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: 'ledgerhold-acme_Backup' });
     const named = Object.values<{ Type: string; Properties?: object }>(small?.toJSON().Resources ?? {}).filter(
       ({ Type, Properties = {} }) =>
@@ -58,7 +58,7 @@ describe('a network’s stacks', () => {
     expect(named).toEqual([]);
   });
 
-  test('keeps its data and keys when the stack is removed', () => {
+  test('a network keeps its data and keys when the stack is removed', () => {
     for (const type of ['AWS::S3::Bucket', 'AWS::KMS::Key']) {
       for (const resource of Object.values(small?.findResources(type) ?? {})) {
         expect(resource).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' });
@@ -79,7 +79,7 @@ describe('a node’s backup schedule on AWS', () => {
     for (const each of schedules()) expect(each).toMatchObject({ ScheduleExpressionTimezone: 'Europe/Zurich' });
   });
 
-  test('starts on time, is retried for an hour, and sends failures to an encrypted queue', () => {
+  test('the backup schedule starts on time, is retried for an hour, and sends failures to an encrypted queue', () => {
     for (const each of schedules()) {
       expect(each).toMatchObject({
         FlexibleTimeWindow: { Mode: 'OFF' },
@@ -92,7 +92,7 @@ describe('a node’s backup schedule on AWS', () => {
     template?.hasResourceProperties('AWS::SQS::Queue', { SqsManagedSseEnabled: true });
   });
 
-  test('its input is valid for the first step once EventBridge has filled in the time', () => {
+  test('the schedule’s input is valid for the first step once EventBridge has filled in the time', () => {
     const [first] = schedules();
     const { run } = JSON.parse(String(first?.Target.Input)) as { run: unknown };
     const asked = RunRequest.parse(run);
@@ -106,7 +106,7 @@ describe('a node’s backup schedule on AWS', () => {
     });
   });
 
-  test('starts runs of this network with a role that may do nothing else', () => {
+  test('the backup schedule starts runs of this network with a role that may do nothing else', () => {
     template?.hasResourceProperties('AWS::IAM::Policy', {
       PolicyDocument: Match.objectLike({
         Statement: [
@@ -128,7 +128,7 @@ describe('a node’s backup schedule on AWS', () => {
 describe('a node in a private network', () => {
   const [main, own] = templatesOf([canton('public'), canton('private', { vpc: place })]);
 
-  test('gets its own stack and state machine, and shares the vault', () => {
+  test('a node in a private network gets its own stack and state machine, and shares the vault', () => {
     own?.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       StateMachineName: 'ledgerhold-acme_Group2_Backup',
     });
@@ -167,7 +167,7 @@ describe('a node in a private network', () => {
     ]);
   });
 
-  test('lists the VPC endpoints that its backups need', () => {
+  test('a node in a private network lists the VPC endpoints that its backups need', () => {
     expect(JSON.stringify(own?.findOutputs('*'))).toContain('com.amazonaws.eu-central-1.secretsmanager');
   });
 });

@@ -240,7 +240,7 @@ test('the scenario has covered deliveries, restores, copies and deletions', () =
   );
 });
 
-test('no request is denied', async () => {
+test('no AWS request of the deployed app is denied by its own policies', async () => {
   expect(await deployment.listDenials()).toEqual([]);
 });
 

@@ -17,7 +17,7 @@ const openFullBucket = (client: Partial<ObjectClient>) =>
 
 const refuse = (status: number) => Promise.reject(Object.assign(new Error('refused'), { status }));
 
-test('a store that overwrites is refused', async () => {
+test('an object store that overwrites is refused', async () => {
   await expect(openFullBucket({}).probe(true)).rejects.toMatchObject({ name: 'VaultUnfit' });
 });
 
@@ -27,7 +27,7 @@ test('credentials that may only read fail the probe, although its objects exist'
   });
 });
 
-test('a retry that collides with its own object has written it', async () => {
+test('a retried write that finds its own object counts as written', async () => {
   let stored: string | undefined;
   const create: ObjectClient['create'] = (_key, _body, writeId) => {
     stored ??= writeId;

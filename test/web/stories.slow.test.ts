@@ -92,7 +92,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     expect(view.faults).toEqual([]);
   });
 
-  test('a hanging node leaves the Overview neither empty nor green', async () => {
+  test('a hanging node makes the console’s Overview neither empty nor healthy', async () => {
     const release = consortium.holdBlock(0);
     await using program = await startConsoleProgram([], consortium);
     await using view = await openConsolePage(getBrowser(), program);
@@ -102,7 +102,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     expect(view.answers.join()).toContain('"isPartial":true');
   });
 
-  test('someone on call finds why a node is red, and the command to type', async () => {
+  test('an on-call user finds in the console why a node is failing, and the command to run', async () => {
     const password = randomUUID();
     const wrong = Object.assign(new URL(consortium.env['PARTICIPANT_DB_URL']!), { password });
     const env = { ...consortium.env, PARTICIPANT_DB_URL: wrong.href };

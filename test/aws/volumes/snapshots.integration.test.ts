@@ -93,7 +93,7 @@ describe('snapshots of EBS volumes', () => {
     ['SnapshotLimitExceeded', 'EbsSnapshotsFull'],
     ['UnauthorizedOperation', 'Ec2Refused'],
     ['InternalError', 'Ec2Unavailable'],
-  ])('%s is reported as %s, and is not tried again', async (code, name) => {
+  ])('the EC2 error %s is reported as %s, and is not retried', async (code, name) => {
     const { ec2, cut, creations } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? code : undefined);
     await expect(cut([PARTICIPANT])).rejects.toMatchObject({ name });
@@ -107,7 +107,7 @@ describe('snapshots of EBS volumes', () => {
   });
 
   test.each(['RequestLimitExceeded', 'SnapshotCreationPerVolumeRateExceeded'])(
-    'retries after %s, but not forever',
+    'an EBS snapshot is retried after %s, but not forever',
     async (code) => {
       const { ec2, cut, pauses } = fixture();
       let times = 2;
@@ -148,7 +148,7 @@ describe('snapshots of EBS volumes', () => {
 });
 
 describe('cleanup of EBS snapshots', () => {
-  test('lists only one node’s snapshots, and whether each is usable', async () => {
+  test('EBS cleanup lists only one node’s snapshots, and whether each is usable', async () => {
     const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     ec2.course = [{ status: 'error' }];
@@ -162,7 +162,7 @@ describe('cleanup of EBS snapshots', () => {
     expect(await createEbsJanitor('other', reach).list('node-1')).toEqual([]);
   });
 
-  test('deletes a snapshot, or says that an AMI needs it', async () => {
+  test('EBS cleanup deletes a snapshot, or says that an AMI needs it', async () => {
     const { ec2, reach, cut } = fixture();
     await cut([PARTICIPANT]);
     const janitor = createEbsJanitor('acme', reach);
@@ -187,29 +187,29 @@ describe('checking an EC2 volume before the writers stop', () => {
       readyWithin: 60,
     });
 
-  test('passes an attached volume', async () => {
+  test('the volume check passes an attached volume', async () => {
     const { ec2 } = fixture();
     await look(ec2, PARTICIPANT);
     expect(ec2.snapshots.size).toBe(0);
   });
 
-  test('refuses a volume that does not exist', async () => {
+  test('the volume check refuses a volume that does not exist', async () => {
     await expect(look(fixture().ec2, 'vol-12345678')).rejects.toThrow(/vol-12345678' does not exist/);
   });
 
-  test('refuses a detached volume, such as the old one after a restore', async () => {
+  test('the volume check refuses a detached volume, such as the old one after a restore', async () => {
     const { ec2 } = fixture();
     ec2.volumes.set(PARTICIPANT, {});
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'VolumeDetached' });
   });
 
-  test('refuses a volume that this user may not snapshot', async () => {
+  test('the volume check refuses a volume that this user may not snapshot', async () => {
     const { ec2 } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? 'UnauthorizedOperation' : undefined);
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'Ec2Refused' });
   });
 
-  test('reports an instance’s boot volume', async () => {
+  test('the volume check reports an instance’s boot volume', async () => {
     const { ec2 } = fixture();
     ec2.boot = PARTICIPANT;
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'BootVolume' });

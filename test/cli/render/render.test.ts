@@ -39,7 +39,7 @@ describe('formatting sizes, durations and tables', () => {
     [999_600, '1.0 MB'],
     [3.5e9, '3.5 GB'],
     [2e15, '2000 TB'],
-  ])('%i bytes are %s', (bytes, text) => expect(formatBytes(bytes)).toBe(text));
+  ])('%i bytes are printed as %s', (bytes, text) => expect(formatBytes(bytes)).toBe(text));
 
   test.each([
     [0, '0 s'],
@@ -51,7 +51,7 @@ describe('formatting sizes, durations and tables', () => {
     [3600, '1 h'],
     [18_720, '5 h 12 min'],
     [90_000, '1 day 1 h'],
-  ])('%d seconds are %s', (seconds, text) => expect(formatSeconds(seconds)).toBe(text));
+  ])('%d seconds are printed as %s', (seconds, text) => expect(formatSeconds(seconds)).toBe(text));
 
   test('an age is computed from the given clock, even if that is behind', () => {
     const now = new Date('2026-11-21T10:00:00Z');
@@ -70,13 +70,13 @@ describe('formatting sizes, durations and tables', () => {
 });
 
 describe('progress output', () => {
-  test('shows the amount, rate and remaining time, as far as they are known', () => {
+  test('progress output shows the amount, rate and remaining time, as far as they are known', () => {
     expect(formatProgress({ bytes: 5e6 })).toBe('5.0 MB');
     expect(formatProgress({ bytes: 5e6, of: 15e6 }, 1e6)).toBe('5.0 MB of about 15.0 MB, 1.0 MB/s, about 10 s left');
     expect(formatProgress({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
   });
 
-  test('prints a line at the start, at the end, and periodically in between', () => {
+  test('progress output prints a line at the start, at the end, and periodically in between', () => {
     const lines: string[] = [];
     let now = 0;
     const view = createLineBasedProgressView(
@@ -96,7 +96,7 @@ describe('progress output', () => {
     expect(lines.at(-1)).toBe('app          failed: gone');
   });
 
-  test('has no rate, and so no time left, while the tools are starting', () => {
+  test('progress output shows no rate or time left while the tools are starting', () => {
     expect([computeRate(10_000, 0.8), computeRate(0, 5), computeRate(5e6, 5)]).toEqual([undefined, undefined, 1e6]);
   });
 });

@@ -55,7 +55,7 @@ describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
     ['a screen that is drawn again', 2, (to: ReturnType<typeof createScreen>) => to.redraw(outcome.text)],
     ['a failure', 3, (to: ReturnType<typeof createScreen>) => to.failure(failure, getExitCode(failure))],
     ['a config’s problems', 3, (to: ReturnType<typeof createScreen>) => to.failure(invalid, 2)],
-  ])('cannot add lines or terminal control codes in %s', (_where, count, print) => {
+  ])('untrusted text cannot add lines or terminal control codes in %s', (_where, count, print) => {
     const { stdout, stderr, lines } = written(false, print);
     expect(lines).toBe(count);
     expect(shows(stdout + stderr)).toBe(true);
@@ -69,7 +69,7 @@ describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
     expect(shows(stderr)).toBe(true);
   });
 
-  test('is unchanged in --json', () => {
+  test('untrusted text is unchanged in --json', () => {
     const { stdout } = written(true, (to) => to.result(outcome));
     expect(JSON.parse(stdout)).toMatchObject({ words });
     expect(shows(stdout)).toBe(true);

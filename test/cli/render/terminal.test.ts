@@ -23,7 +23,7 @@ describe('line wrapping', () => {
     ['a comment', '  # one two three four five six', ['  # one two three four', '  # five six']],
     ['backticks', 'Then run `ledgerhold verify --deep` again.', ['Then run', '`ledgerhold verify --deep`', 'again.']],
     ['options in prose', 'Name it with --config FILE, or not.', ['Name it with --config', 'FILE, or not.']],
-  ])('of %s', (_, line, expected) => {
+  ])('line wrapping handles %s', (_, line, expected) => {
     expect(wrapLines([line], 24)).toEqual(expected);
   });
 
@@ -33,17 +33,20 @@ describe('line wrapping', () => {
     'pg_restore --dbname "the new one" app.dump',
     'PRIVATE_CONFIG=ignore geth import blocks.rlp',
     'openssl ec -in signing-key.pem -pubout',
-  ])('never breaks %s', (command) => {
+  ])('line wrapping never breaks %s', (command) => {
     for (const line of [`  ${command}`, `To go on, run: ${command}`, `old_app  tomorrow  ${command}`]) {
       expect(wrapLines([line], 24).at(-1)).toContain(command);
     }
   });
 
-  test.each(['  - one two three four five six', 'One two three four five six'])('ends a script at %s', (line) => {
-    expect(wrapLines(['  # why', '  true', line], 24)).toHaveLength(4);
-  });
+  test.each(['  - one two three four five six', 'One two three four five six'])(
+    'line wrapping ends a script at %s',
+    (line) => {
+      expect(wrapLines(['  # why', '  true', line], 24)).toHaveLength(4);
+    },
+  );
 
-  test('does not wrap the commands after a comment, up to the next empty line', () => {
+  test('line wrapping does not wrap the commands after a comment, up to the next empty line', () => {
     const line = '  mv the-old-folder the-new-folder';
     expect(wrapLines(['  # why', line, '', line], 24)).toEqual([
       '  # why',
@@ -56,21 +59,21 @@ describe('line wrapping', () => {
 });
 
 describe('terminal output', () => {
-  test.each([60, 80, 0])('fits a terminal that reports %d columns, and loses no word', (columns) => {
+  test.each([60, 80, 0])('terminal output fits a terminal that reports %d columns, and loses no word', (columns) => {
     const shown = stripVTControlCharacters(print([ROW], { columns }));
     expect(Math.max(...shown.split('\n').map((line) => line.length))).toBeLessThanOrEqual(columns || 80);
     expect(shown.trim().split(/\s+/)).toEqual(ROW.split(/\s+/));
   });
 
-  test('colors a state, but not the same word in a sentence', () => {
+  test('terminal output colors a state, but not the same word in a sentence', () => {
     expect(print(['fail    it may fail again'])).toBe('\u001b[31mfail\u001b[39m    it may fail again\n');
   });
 
-  test.each([{ NO_COLOR: '1' }, { TERM: 'dumb' }])('has no color with %j', (env) => {
+  test.each([{ NO_COLOR: '1' }, { TERM: 'dumb' }])('terminal output has no color with %j', (env) => {
     expect(print(['fail    vault'], { env })).toBe('fail    vault\n');
   });
 
-  test.each([{ isTTY: false }, { isDocument: true }])('changes nothing with %j', (options) => {
+  test.each([{ isTTY: false }, { isDocument: true }])('terminal output changes nothing with %j', (options) => {
     expect(print([ROW], options)).toBe(`${ROW}\n`);
   });
 });

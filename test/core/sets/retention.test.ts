@@ -174,7 +174,7 @@ describe('properties, for any history and policy', () => {
     });
   });
 
-  test('every backup gets one decision with a reason, and a second pass deletes no more', () => {
+  test('retention gives every backup one decision with a reason, and a second pass deletes no more', () => {
     fc.assert(
       fc.property(history, policy, maxGapHours, (sets, rules, gap) => {
         const { decided, kept } = decide(sets, rules, { maxGapHours: gap });

@@ -38,7 +38,7 @@ describe('ordering components into stages', () => {
     expect(plan.order).toEqual([['app', 'sequencer']]);
   });
 
-  test('every component of a role waits for all components of the previous role', () => {
+  test('a component’s backup waits for all components of the role before it', () => {
     const given = [placed('app', undefined, 'wallet'), placed('app', undefined, 'scan'), placed('participant')];
     const plan = sortIntoWaves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
     expect(plan.waves).toEqual([['wallet', 'scan'], ['participant']]);
@@ -154,7 +154,7 @@ describe('properties, for every graph', () => {
   const reaches = (order: readonly [string, string][], from: string, to: string): boolean =>
     order.some(([before, after]) => before === from && (after === to || reaches(order, after, to)));
 
-  test('every component is in exactly one stage, after all of its predecessors and before none', () => {
+  test('every component is in exactly one backup stage, after all of its predecessors', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
@@ -171,7 +171,7 @@ describe('properties, for every graph', () => {
     );
   });
 
-  test('the number of stages equals the longest dependency chain', () => {
+  test('the number of backup stages equals the longest dependency chain', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
@@ -193,7 +193,7 @@ describe('properties, for every graph', () => {
     );
   });
 
-  test('a cycle anywhere in the order is refused and reported', () => {
+  test('a cycle anywhere in the backup order is refused and reported', () => {
     const cyclic = fc
       .tuple(dag, fc.shuffledSubarray(names, { minLength: 1 }))
       .map(([order, ring]) => [

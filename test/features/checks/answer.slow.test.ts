@@ -43,7 +43,7 @@ test('after an RDS snapshot is deleted, the previous backup counts as the newest
   expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown' });
 });
 
-test('a backup of another database than the configured one does not count', async () => {
+test('a backup of another database than the configured one does not make the node restorable', async () => {
   await site.backUpRds();
   site.rds.addInstance('restored');
   await site.setNodes('{ name: bank, protocol: canton, components: { participant: { rds: restored } } }');

@@ -64,7 +64,7 @@ describe('recorded results of commands', () => {
     expect(await readStatus(site)).toMatchObject({ exit: 0, backup: 'users/2' });
   });
 
-  test('changed recipients raise an alarm until a key decrypts a new backup, and so does a wrong key', async () => {
+  test('changed encryption recipients raise an alarm until a key decrypts a new backup, and so does a wrong key', async () => {
     await using site = await openSite();
     await useKey(site, 'old.txt');
     const { node } = await site.backUpUsers();
@@ -81,7 +81,7 @@ describe('recorded results of commands', () => {
     expect(await readStatus(site)).toMatchObject(unconfirmed);
   });
 
-  test('nothing is recorded with --no-record, for a named vault, or without the signing key', async () => {
+  test('no verification result is recorded with --no-record, with --vault, or without the signing key', async () => {
     await using site = await openSite();
     await site.backUpUsers();
     const before = await listVault(site);

@@ -14,7 +14,7 @@ test('doctor reports healthy if there are only warnings', async () => {
   assertMatchesSchema(DoctorJson, toDoctorJson(report));
 });
 
-test('a failed check becomes a finding with its kind, and the later checks still run', async () => {
+test('a doctor check that throws is reported with its kind of error, and the later checks still run', async () => {
   const report = await runDoctor(await folder.load([DISABLED_NODE], { more: 'notify: { command: [./missing] }' }));
   expect(report).toMatchObject({ status: 'UNHEALTHY', problemKinds: ['violation'] });
   expect(report.checks.find(({ check }) => check.id === 'notify')?.findings).toMatchObject([{ level: 'fail' }]);

@@ -166,7 +166,7 @@ describeWithPostgres('restore apply', () => {
     expect([await rowsIn('twice_app'), await commentOf('twice_app')]).toEqual([0, 'ours since 2020']);
   });
 
-  test('two databases are restored after one of them was restored alone and used', async () => {
+  test('two databases can be restored together after one of them was restored alone and used', async () => {
     const { plan, options } = await fixture.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
     await restoreAndSwapDatabases({ ...again(plan), components: alone }, options);
@@ -175,7 +175,7 @@ describeWithPostgres('restore apply', () => {
     expect(await rowsIn('half_participant')).toBeGreaterThan(0);
   });
 
-  test('the next plan redoes what an earlier one left half done', async () => {
+  test('a new restore plan redoes what an earlier one left half done', async () => {
     const { plan, options } = await fixture.target('parts');
     const end = new AbortController();
     // The app's is restored by then, and neither is in place.
@@ -290,7 +290,7 @@ describeWithPostgres('restore apply', () => {
     await app.end();
   });
 
-  test('the owner restores without being a superuser, and sees which settings need one', async () => {
+  test('a database’s owner can restore it without being a superuser, and is told which settings need one', async () => {
     const { plan, options, admin } = await ownedBy('modest', 'modest');
     await admin.query(`ALTER DATABASE modest_app SET log_statement TO 'ddl'`);
     await admin.query(`ALTER DATABASE modest_app SET work_mem TO '5MB'`);
@@ -352,7 +352,7 @@ describeWithPostgres('restore apply', () => {
     expect(await previewDatabaseRestores(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
   });
 
-  test('an expired plan is refused, unless it records that this was accepted', async () => {
+  test('a plan for a backup that is too old is refused, unless the plan records that this was accepted', async () => {
     const { plan, options } = await fixture.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
     await expect(restoreAndSwapDatabases(plan, late)).rejects.toMatchObject({
@@ -366,7 +366,7 @@ describeWithPostgres('restore apply', () => {
     expect(await restoreAndSwapDatabases({ ...plan, accepted }, late)).toHaveLength(2);
   });
 
-  test('a repeated apply finds everything done, even while the node is running', async () => {
+  test('applying a finished plan again changes nothing, even while the node is running', async () => {
     const { plan, options } = await fixture.target('again');
     const first = await restoreAndSwapDatabases(plan, options);
     const client = await connectPostgres(fixture.network.server.url('again_participant'));
@@ -392,7 +392,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('fresh')).toEqual(['fresh_app_validator-1-1', 'fresh_participant_validator-1-1']);
   });
 
-  test('undo brings back the old databases, and keeps the restored ones', async () => {
+  test('undoing a restore brings back the old databases, and keeps the restored ones', async () => {
     const { plan, options } = await fixture.target('back');
     await restoreAndSwapDatabases(plan, options);
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);

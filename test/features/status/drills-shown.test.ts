@@ -58,7 +58,7 @@ test('an inconclusive restore test does not hide the previous one and its failur
   expect(json).toMatchObject({ drill: { outcome: 'failed' }, laterDrill: { outcome: 'unknown' } });
 });
 
-test('a conclusive restore test replaces earlier ones', async () => {
+test('status shows a conclusive restore test in place of earlier ones', async () => {
   const drills = [{ outcome: 'failed', steps: wrong } as const, { outcome: 'unknown' } as const];
   const { rows } = await shown(...drills, { outcome: 'passed', set: 2 });
   expect(rows).toEqual(['restore test passed, toy-1/2, 1 day ago, recovery took 10 min']);

@@ -11,7 +11,7 @@ test.each([
   ['', 'The server does not support SSL connections', 'Turn on TLS'],
   ['', 'server does not support SSL, but SSL was required', 'Turn on TLS'],
   ['57P03', 'the database system is starting up', 'run again'],
-])('%s %s: the error has a remedy', (code, serverMessage, remedy) => {
+])('the PostgreSQL error %s %s is reported with a remedy', (code, serverMessage, remedy) => {
   expect(createClassifiedPostgresError(serverMessage, connection, { code })).toMatchObject({
     name: 'DatabaseUnavailable',
     remedy: expect.stringContaining(remedy),

@@ -18,7 +18,7 @@ beforeAll(() => {
 });
 
 describe('the alarms of a network', () => {
-  test('match the alarm table, with the expected number per node', () => {
+  test('a network’s alarms match the alarm table, with the expected number per node', () => {
     const named = (part: string) => made.alarms.filter(({ AlarmName }) => AlarmName.includes(part));
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
@@ -36,7 +36,7 @@ describe('the alarms of a network', () => {
     expect(names.toSorted()).toEqual(['ledgerhold-acme_x-y_z_RPO_EXCEEDED', 'ledgerhold-acme_x_y-z_RPO_EXCEEDED']);
   });
 
-  test('say what they mean, where their runbook is and where to look', () => {
+  test('alarms say what they mean, where their runbook is and where to look', () => {
     for (const { AlarmName, AlarmDescription } of made.alarms) {
       const text = JSON.stringify(AlarmDescription);
       const name = awsAlarms.find((each) => parseAlarmKind(AlarmName) === each);
@@ -108,7 +108,7 @@ function inputOf(schedule: Record<string, never> | undefined): unknown {
 }
 
 describe('the watchdog', () => {
-  test('runs every 5 minutes with valid input, and ends before the next run', () => {
+  test('the watchdog runs every 5 minutes with valid input, and ends before the next run', () => {
     const [{ Properties: schedule } = { Properties: {} }] = Object.values(
       made.template.findResources('AWS::Scheduler::Schedule', ofWatchdog),
     );
@@ -131,7 +131,7 @@ describe('the watchdog', () => {
     });
   });
 
-  test('may read documents and descriptions, and neither write nor read an artifact or a secret', () => {
+  test('the watchdog may read documents and descriptions, and neither write nor read an artifact or a secret', () => {
     const policies = made.template.findResources('AWS::IAM::Policy');
     const own = Object.entries(policies).filter(([id]) => id.includes('WatchdogRole'));
     const actions = own.flatMap(([, { Properties }]) =>

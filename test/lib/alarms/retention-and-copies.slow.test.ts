@@ -99,12 +99,12 @@ describe('RETENTION_FAILED', () => {
     return errors.points;
   }
 
-  test('is not raised while backups expire as they should', async () => {
+  test('RETENTION_FAILED is not raised while backups expire as they should', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_FAILED'), [await retained()])).toBe('OK');
     expect(logLines).toEqual([]);
   });
 
-  test('is raised by a node whose manifests do not verify, though the workflow continues', async () => {
+  test('RETENTION_FAILED is raised by a node whose manifests do not verify, though the workflow continues', async () => {
     vault.objects.delete('sets/toy-1/manifests/00000002.json');
     const points = await retained();
     expect(points).toHaveLength(1);
@@ -112,7 +112,7 @@ describe('RETENTION_FAILED', () => {
     expect(logLines.join()).toMatch(/failed .*"step":"retain-node".*RetentionRefused/);
   });
 
-  test('is raised if the vault refuses deletions', async () => {
+  test('RETENTION_FAILED is raised if the vault refuses deletions', async () => {
     class Locked extends MemoryVault {
       override readonly objects = vault.objects;
       override remove(): Promise<boolean> {
@@ -149,15 +149,15 @@ describe('RETENTION_SILENT', () => {
     }
   }
 
-  test('is not raised while one execution in two hours succeeds, whatever happens to its nodes', async () => {
+  test('RETENTION_SILENT is not raised while one execution in two hours succeeds, whatever happens to its nodes', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
   });
 
-  test('is raised by a schedule that starts nothing', async () => {
+  test('RETENTION_SILENT is raised by a schedule that starts nothing', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, undefined))).toBe('ALARM');
   });
 
-  test('is raised by a vault whose nodes cannot be listed', async () => {
+  test('RETENTION_SILENT is raised by a vault whose nodes cannot be listed', async () => {
     const unlisted = new Unlisted();
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(unlisted, unlisted))).toBe('ALARM');
   });
@@ -184,19 +184,19 @@ describe('SECOND_VAULT_BEHIND', () => {
     return hours.map(({ points }) => points);
   }
 
-  test('is not raised while the second vault receives its missing files', async () => {
+  test('SECOND_VAULT_BEHIND is not raised while the second vault receives its missing files', async () => {
     const second = new MemoryVault();
     expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(second))).toBe('OK');
     expect([...second.objects.keys()].filter((key) => key.includes('/manifests/')).length).toBeGreaterThan(2);
   });
 
-  test('is raised by damage in the first vault, which is not copied', async () => {
+  test('SECOND_VAULT_BEHIND is raised by damage in the first vault, which is not copied', async () => {
     vault.objects.delete('sets/toy-1/runs/slot-2/1/app.bin');
     expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(new MemoryVault()))).toBe('ALARM');
     expect(logLines.join()).toContain('CopyRefused');
   });
 
-  test('is raised by a second vault that is full', async () => {
+  test('SECOND_VAULT_BEHIND is raised by a second vault that is full', async () => {
     class Full extends MemoryVault {
       override putOnce(): Promise<boolean> {
         return Promise.reject(new VaultUnavailable('no space left', 'Make room.'));

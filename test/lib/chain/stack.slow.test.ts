@@ -47,7 +47,7 @@ function appOf(node: object, more: object = {}) {
 const { main, own, template } = appOf(chain());
 
 describe('a chain on AWS', () => {
-  test('reads its nodes’ credentials from secrets, not variables, and may read no other secret', () => {
+  test('a chain on AWS reads its nodes’ credentials from secrets, not variables, and may read no other secret', () => {
     const { template: own } = appOf(
       chain({
         monitor: { rpc: 'http://10.0.0.5:8545', auth: { user: 'app', password: { secretsManager: USER } } },
@@ -64,7 +64,7 @@ describe('a chain on AWS', () => {
     expect(() => appOf(chain({ monitor: refused }))).toThrow(/a Lambda cannot read/);
   });
 
-  test('is a separate protected stack, with a state machine that has a fixed name', () => {
+  test('a chain gets a separate protected stack, with a state machine that has a fixed name', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Chain-consortium', terminationProtection: true });
     template.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       StateMachineName: 'ledgerhold-acme_consortium',
@@ -76,7 +76,7 @@ describe('a chain on AWS', () => {
     [1, false],
     [4, true],
   ])(
-    'is started hourly even if configured for %i runs a day or off (%s), since the vault may override that',
+    'a chain on AWS is started hourly even if configured for %i runs a day or off (%s), since the vault may override that',
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {
@@ -94,7 +94,7 @@ describe('a chain on AWS', () => {
     },
   );
 
-  test.each([0, 5, 1.5])('is refused at %d times a day', (timesADay) => {
+  test.each([0, 5, 1.5])('a chain on AWS is refused at %d times a day', (timesADay) => {
     expect(() => appOf(chain({ timesADay }))).toThrow(/timesADay/);
   });
 
@@ -105,7 +105,7 @@ describe('a chain on AWS', () => {
     expect(run.slot).toBe('<aws.scheduler.scheduled-time>');
   });
 
-  test('is watched by the watchdog of the network, and has its alarms', () => {
+  test('a chain on AWS is watched by the watchdog of the network, and has its alarms', () => {
     const inputs = Object.entries(main.findResources('AWS::Scheduler::Schedule'))
       .filter(([id]) => id.includes('Watchdog'))
       .map(([, { Properties }]) => watchdog.input.parse(JSON.parse(Properties.Target.Input)));
@@ -132,14 +132,14 @@ describe('a chain on AWS', () => {
   test.each([
     ['s3, kms, secretsmanager', []],
     ['s3, kms, secretsmanager, states', [BANK]],
-  ])('in a private network, lists the VPC endpoints that it calls: %s', (services, members) => {
+  ])('a chain in a private network lists the VPC endpoints that it calls: %s', (services, members) => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const { template: inside } = appOf(chain({ vpc }), { members });
     const endpoints = services.split(', ').map((service) => `com.amazonaws.eu-central-1.${service}`);
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
-  test('in a private network, waits for its three Lambdas, which become inactive after 14 idle days', () => {
+  test('a chain in a private network waits for its three Lambdas, which become inactive after 14 idle days', () => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const retries = (of: Template) =>
       JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);
@@ -147,7 +147,7 @@ describe('a chain on AWS', () => {
     expect(retries(template)).toBeNull();
   });
 
-  test('passes AwsSolutions', () => {
+  test('a chain’s stack passes cdk-nag’s AwsSolutions rules', () => {
     const { app: checked } = appOf(chain());
     Validations.of(checked).addPlugins(new AwsSolutionsChecks(checked));
     expect(() => checked.synth()).not.toThrow();

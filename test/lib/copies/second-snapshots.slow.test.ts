@@ -26,14 +26,14 @@ describe('the role that starts snapshot copies', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('has a fixed name that the other account can trust, within IAM’s limits', () => {
+  test('the snapshot sharing role has a fixed name that the other account can trust, within IAM’s limits', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondRds"');
     const longest = NetworkName.parse('x'.repeat(40));
     expect(getSnapshotSharingRoleName(longest).length).toBeLessThanOrEqual(64);
     expect(getSecondAccountCopyRoleName(longest).length).toBeLessThanOrEqual(64);
   });
 
-  test('is the only role of the first account that may share a snapshot, and shares this network’s alone', () => {
+  test('only one role of the first account may share snapshots, and only this network’s', () => {
     const sharing = Object.entries(ours.findResources('AWS::IAM::Policy')).filter(([, policy]) =>
       /rds:Modify\w*Snapshot|rds:\*|"\*:\*"|rds:Modify\*/.test(JSON.stringify(policy)),
     );
@@ -46,7 +46,7 @@ describe('the role that starts snapshot copies', () => {
     ]);
   });
 
-  test('creates, deletes and copies no snapshots itself, and reads only snapshot references', () => {
+  test('the snapshot sharing role creates, deletes and copies no snapshots itself, and reads only snapshot references', () => {
     expect(listActions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
       'rds:ModifyDBClusterSnapshotAttribute',
       'rds:ModifyDBSnapshotAttribute',
@@ -71,7 +71,7 @@ describe('the role that copies snapshots in the second account', () => {
   const own = listStatements(theirs, 'AWS::IAM::Policy', /SnapshotKeeper/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('trusts only one role of the first account', () => {
+  test('the snapshot copy role trusts only one role of the first account', () => {
     const [keeper] = Object.values(theirs.findResources('AWS::IAM::Role')).map(({ Properties }) =>
       flattenIntrinsics(Properties),
     );
@@ -82,7 +82,7 @@ describe('the role that copies snapshots in the second account', () => {
     });
   });
 
-  test('may copy under its own names, but not delete, share, modify or restore', () => {
+  test('the snapshot copy role may copy under its own names, but not delete, share, modify or restore', () => {
     expect(listActions(own).filter((action) => action.startsWith('rds:'))).toEqual([
       'rds:AddTagsToResource',
       'rds:CopyDBClusterSnapshot',
@@ -99,7 +99,7 @@ describe('the role that copies snapshots in the second account', () => {
     ]);
   });
 
-  test('decrypts with the first account’s keys and encrypts with the second vault’s, only through RDS', () => {
+  test('the snapshot copy role decrypts with the first account’s keys and encrypts with the second vault’s, only through RDS', () => {
     const ofKeys = own.filter(({ Action }) => [Action].flat().every((action) => action.startsWith('kms:')));
     expect(ofKeys).toHaveLength(3);
     for (const { Condition } of ofKeys) {
@@ -135,13 +135,13 @@ describe('a run where there is a second vault', () => {
       ({ Action }) => Action === 'kms:DescribeKey',
     );
 
-  test('refuses the default RDS key before the run and at each snapshot, and may look that key up', () => {
+  test('with a second vault, a backup refuses the default RDS key before the run and at each snapshot', () => {
     expect(environments(ours)).toEqual(['yes', 'yes']);
     const keys = { Resource: 'arn:aws:kms:eu-central-1:111111111111:key/*' };
     expect(looking(ours)).toMatchObject([keys, keys]);
   });
 
-  test('is unchanged without a second vault', () => {
+  test('without a second vault, a backup does not check for the default RDS key', () => {
     const alone = Template.fromStack(createStacks(null).main);
     expect(environments(alone)).toEqual(['no', 'no']);
     expect(looking(alone)).toEqual([]);

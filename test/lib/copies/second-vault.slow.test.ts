@@ -27,12 +27,12 @@ const theirs = Template.fromStack(second);
 describe('the role that fills the second vault', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
 
-  test('has a fixed name that the other account can trust, within IAM’s limits', () => {
+  test('the vault copy role has a fixed name that the other account can trust, within IAM’s limits', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondVault"');
     expect(getSecondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
   });
 
-  test('may read the first vault, and add, read and list in the second; nothing else', () => {
+  test('the vault copy role may read the first vault, and add, read and list in the second; nothing else', () => {
     expect(listActions(own)).toEqual([
       'kms:Decrypt',
       'kms:Decrypt',
@@ -57,7 +57,7 @@ describe('the role that fills the second vault', () => {
     ]);
   });
 
-  test('uses keys of the other account for that bucket, through S3, and for nothing else', () => {
+  test('the vault copy role uses keys of the other account for that bucket, through S3, and for nothing else', () => {
     const [sealing] = own.filter(({ Action }) => [Action].flat().includes('kms:GenerateDataKey'));
     expect(sealing).toMatchObject({
       Resource: 'arn:aws:kms:eu-west-1:222222222222:key/*',
@@ -76,7 +76,7 @@ describe('the stack of the second vault', () => {
   const allowed = policy.filter(({ Effect }) => Effect === 'Allow');
   const about = (sid: string) => policy.find(({ Sid }) => Sid === sid);
 
-  test('is deployed to the other account and Region, and all its resources outlive it', () => {
+  test('the second vault’s stack is deployed to the other account and Region, and all its resources outlive it', () => {
     expect(second).toMatchObject({ stackName: 'Ledgerhold-acme-Second', terminationProtection: true });
     expect(second).toMatchObject({ account: S3.account, region: S3.region });
     for (const type of ['AWS::S3::Bucket', 'AWS::KMS::Key']) {
@@ -86,7 +86,7 @@ describe('the stack of the second vault', () => {
     }
   });
 
-  test('has the bucket of the config, with versions, locks, its own key and a log', () => {
+  test('the second vault’s stack has the bucket of the config, with versions, locks, its own key and a log', () => {
     theirs.hasResourceProperties('AWS::S3::Bucket', {
       BucketName: 'acme-second',
       ObjectLockEnabled: true,
@@ -99,7 +99,7 @@ describe('the stack of the second vault', () => {
     theirs.allResourcesProperties('AWS::S3::Bucket', { AccessControl: Match.absent() });
   });
 
-  test('has its own alarm, and deletes nothing unless a retention is configured', () => {
+  test('the second vault’s stack has its own alarm, and deletes nothing unless a retention is configured', () => {
     theirs.hasResourceProperties('AWS::CloudWatch::Alarm', {
       AlarmName: 'ledgerhold-acme_Second_SECOND_VAULT_BEHIND',
       TreatMissingData: 'breaching',
@@ -134,7 +134,7 @@ describe('the stack of the second vault', () => {
     expect(key[0]).toMatchObject({ Condition: { ArnEquals: { 'aws:PrincipalArn': ROLE } } });
   });
 
-  test('denies overwrites to everyone, and deletions to the first account', () => {
+  test('the second vault’s stack denies overwrites to everyone, and deletions to the first account', () => {
     expect(about('OnlyWriteOnce')).toMatchObject({
       Effect: 'Deny',
       Action: 's3:PutObject',
@@ -157,12 +157,12 @@ describe('the stack of the second vault', () => {
     });
   });
 
-  test('may be in the same account, whose owner then keeps the right to delete', () => {
+  test('the second vault’s stack may be in the same account, whose owner then keeps the right to delete', () => {
     const same = createStacks({ ...S3, account: '111111111111' }).second;
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');
   });
 
-  test('keeps to the prefix of the config, as every other reader of the vault does', () => {
+  test('the second vault’s stack keeps to the prefix of the config, as every other reader of the vault does', () => {
     const { second: other } = createStacks({ ...S3, prefix: 'networks/acme' });
     if (other === undefined) throw new Error('no stack');
     const [adding] = listStatements(Template.fromStack(other), 'AWS::S3::BucketPolicy', /Vault/).filter(
@@ -227,20 +227,20 @@ describe('IAM, with the policies of both accounts', () => {
   const once = { 's3:if-none-match': '*', 's3:ObjectCreationOperation': 'true' };
   const OTHER = { principal: 'arn:aws:iam::111111111111:role/admin', policy: ALL };
 
-  test('lets the role add once, add parts, read and list', async () => {
+  test('the second vault’s policy lets the copy role add once, add parts, read and list', async () => {
     expect(await may('s3:PutObject', once)).toBe(true);
     expect(await may('s3:PutObject', { 's3:ObjectCreationOperation': 'false' })).toBe(true);
     expect(await may('s3:GetObject')).toBe(true);
     expect(await may('s3:ListBucket')).toBe(true);
   });
 
-  test('lets the role overwrite nothing, and denies requests without TLS', async () => {
+  test('the second vault’s policy lets the copy role overwrite nothing, and denies requests without TLS', async () => {
     expect(await may('s3:PutObject', { 's3:ObjectCreationOperation': 'true' })).toBe(false);
     expect(await may('s3:GetObject', { 'aws:SecureTransport': 'false' })).toBe(false);
   });
 
   test.each(['s3:DeleteObject', 's3:DeleteObjectVersion', 's3:BypassGovernanceRetention', 's3:PutObjectLegalHold'])(
-    'does not let the role %s, whatever its own account allows',
+    'the second vault’s policy does not let the copy role %s, whatever its own account allows',
     async (action) => {
       expect(await may(action)).toBe(false);
       expect(await may(action, {}, { policy: ALL, principal: ROLE })).toBe(false);
@@ -262,13 +262,13 @@ describe('IAM, with the policies of both accounts', () => {
     }
   });
 
-  test('admits nobody else from the first account, not even an administrator', async () => {
+  test('the second vault’s policy admits nobody else from the first account, not even an administrator', async () => {
     for (const action of ['s3:GetObject', 's3:ListBucket', 's3:DeleteObject'])
       expect(await may(action, {}, OTHER)).toBe(false);
     expect(await may('s3:PutObject', once, OTHER)).toBe(false);
   });
 
-  test('lets the role do nothing that its own account does not allow', async () => {
+  test('the second vault’s policy lets the copy role do nothing that its own account does not allow', async () => {
     expect(await may('s3:GetObject', {}, { principal: ROLE, policy: policyOf([]) })).toBe(false);
   });
 });
@@ -285,7 +285,7 @@ describe('the workflow that copies to the second vault', () => {
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
-  test('is started every hour by a role that may start nothing else', () => {
+  test('the copy workflow is started every hour by a role that may start nothing else', () => {
     ours.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression: 'rate(1 hour)' });
     const starting = listStatements(ours, 'AWS::IAM::Policy', /SecondVaultScheduleRole/);
     expect(starting).toMatchObject([
@@ -299,14 +299,14 @@ describe('SECOND_VAULT_BEHIND', () => {
     .map(({ Properties }) => Properties as AlarmProperties)
     .filter(({ AlarmName }) => AlarmName === 'ledgerhold-acme_SECOND_VAULT_BEHIND');
 
-  test('uses the state machine’s own AWS metrics, per hour', () => {
+  test('SECOND_VAULT_BEHIND uses the state machine’s own AWS metrics, per hour', () => {
     expect(alarm).toMatchObject({ Namespace: 'AWS/States', MetricName: 'ExecutionsSucceeded', Period: 3600 });
     expect(flattenIntrinsics(alarm?.Dimensions)).toEqual([
       { Name: 'StateMachineArn', Value: expect.stringMatching(/SecondVaultWorkflow/) },
     ]);
   });
 
-  test('is raised after two hours without a successful copy, but not after one', () => {
+  test('SECOND_VAULT_BEHIND is raised after two hours without a successful copy, but not after one', () => {
     if (alarm === undefined) throw new Error('no such alarm');
     const dimensions = Object.fromEntries(alarm.Dimensions.map(({ Name, Value }) => [Name, Value])) as never;
     const ended = [{ namespace: 'AWS/States', name: 'ExecutionsSucceeded', dimensions, value: 1 }];

@@ -37,14 +37,14 @@ if (own === undefined) throw new Error('there is no stack of drills');
 const template = Template.fromStack(own);
 
 describe('restore tests on AWS', () => {
-  test('get a separate protected stack, only if they are configured and a node is in RDS', () => {
+  test('restore tests on AWS get a separate protected stack, only if they are configured and a node is in RDS', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Drills', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
     expect(appOf({ every: '30 days' }, [dumped]).own).toBeUndefined();
     expect(appOf({ every: '30 days' }, [rds('off', { enabled: false })]).own).toBeUndefined();
   });
 
-  test('change no resource of the other stacks', () => {
+  test('restore tests on AWS change no resource of the other stacks', () => {
     const [before, after] = [appOf(undefined).stacks[0], stacks[0]].map((stack) => Template.fromStack(stack).toJSON());
     expect(after?.['Resources']).toEqual(before?.['Resources']);
   });
@@ -66,7 +66,7 @@ describe('restore tests on AWS', () => {
     ).toEqual([['cron(0 1 * * ? *)', { asked: { node: 'one', by: 'schedule' } }]]);
   });
 
-  test('have alarms for a restore test that failed, is overdue or was not finished', () => {
+  test('restore tests on AWS have alarms for a restore test that failed, is overdue or was not finished', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     expect(alarms.map(({ AlarmName, Threshold }) => [AlarmName, Threshold]).sort()).toEqual([
       ['ledgerhold-acme_DRILL_UNFINISHED_ExecutionsAborted', 0],
@@ -92,11 +92,11 @@ describe('the alarms of restore tests', () => {
     return evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(point));
   };
 
-  test('is raised by a restore test that did not pass', () => {
+  test('an alarm is raised by a restore test that did not pass', () => {
     expect([0, 1].map((value) => after('DRILL_FAILED', 'DrillFailed', value))).toEqual(['OK', 'ALARM']);
   });
 
-  test('is raised if the last restore test is too old, or there is none', () => {
+  test('an alarm is raised if the last restore test is too old, or there is none', () => {
     const days = [29, 31, undefined].map((count) => count && count * 86_400);
     expect(days.map((value) => after('DRILL_OVERDUE', 'DrillAge', value))).toEqual(['OK', 'ALARM', 'ALARM']);
   });
@@ -106,7 +106,7 @@ describe('the isolated VPC of restore tests', () => {
   const typesOf = () =>
     new Set(Object.values(template.toJSON()['Resources']).map((each) => (each as { Type: string }).Type));
 
-  test('has no route out: no gateway, peering, endpoint or route, and no public address', () => {
+  test('the restore tests’ VPC has no route out: no gateway, peering, endpoint or route, and no public address', () => {
     const network = [...typesOf()].filter((type) => type.startsWith('AWS::EC2::'));
     expect(network.toSorted()).toEqual(['AWS::EC2::SecurityGroup', 'AWS::EC2::Subnet', 'AWS::EC2::VPC']);
     for (const { Properties } of Object.values(template.findResources('AWS::EC2::Subnet'))) {
@@ -114,7 +114,7 @@ describe('the isolated VPC of restore tests', () => {
     }
   });
 
-  test('lets one Lambda call the databases, and nothing else in or out', () => {
+  test('the restore tests’ VPC lets one Lambda call the databases, and nothing else in or out', () => {
     const groups = Object.entries(template.findResources('AWS::EC2::SecurityGroup'));
     expect(groups).toHaveLength(2);
     const [id, reader] = groups.find(([, { Properties }]) => Properties.SecurityGroupIngress === undefined) ?? [];
@@ -134,7 +134,7 @@ describe('the isolated VPC of restore tests', () => {
     expect(inside).toHaveLength(1);
   });
 
-  test('has as many Availability Zones as RDS requires', () => {
+  test('the restore tests’ VPC has as many Availability Zones as RDS requires', () => {
     const zones = (nodes: readonly object[]) => {
       const stack = appOf({ every: '7 days' }, nodes).own;
       return stack && Object.keys(Template.fromStack(stack).findResources('AWS::EC2::Subnet')).length;
@@ -158,7 +158,7 @@ describe('the roles of a restore test', () => {
   const judge = (role: string, action: string, resource: string, context: Call['context'] = {}) =>
     iam({ role: `Drills/Steps/${role}`, action, resource, context });
 
-  test('may delete and change test copies, but never a node’s or another network’s database', async () => {
+  test('a restore test’s roles may delete and change test copies, but never a node’s or another network’s database', async () => {
     for (const [role, action] of [
       ['DrillClean', 'rds:DeleteDBInstance'],
       ['DrillCheck', 'rds:ModifyDBInstance'],
@@ -172,7 +172,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillCheck', 'rds:DeleteDBInstance', copy, tag('acme'))).toBe(false);
   });
 
-  test('restore only into the isolated network', async () => {
+  test('a restore test’s roles restore only into the isolated network', async () => {
     const action = 'rds:RestoreDBInstanceFromDBSnapshot';
     expect(await judge('DrillRestore', action, copy, ask('acme'))).toBe(true);
     expect(await judge('DrillRestore', action, copy)).toBe(false);
@@ -180,7 +180,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillRestore', action, arn('subgrp', 'private'), ask('acme'))).toBe(false);
   });
 
-  test('may read everything in the vault that a restore test needs', async () => {
+  test('a restore test’s roles may read everything in the vault that a restore test needs', async () => {
     const fixture = createDrillFixture();
     await fixture.seal('2026-11-01T00:00:00Z');
     await fixture.drill();
@@ -225,7 +225,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillOpen', 's3:PutObject', 'arn:aws:s3:::Storage-Vault/acme/drills/one/1.json')).toBe(false);
   });
 
-  test('read no secret and no artifact', async () => {
+  test('a restore test’s roles read no secret and no artifact', async () => {
     const secret = `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:any-AbCdEf`;
     for (const role of ['DrillBegin', 'DrillClean', 'DrillRestore', 'DrillRead', 'DrillCheck']) {
       expect(await judge(role, 'secretsmanager:GetSecretValue', secret)).toBe(false);

@@ -48,14 +48,14 @@ if (stack === undefined) throw new Error('there is no stack');
 const template = Template.fromStack(stack);
 
 describe('the API of members on AWS', () => {
-  test('is a separate protected stack, created only if a member has an account', () => {
+  test('the members’ API is a separate protected stack, created only if a member has an account', () => {
     expect(stack).toMatchObject({ stackName: 'Ledgerhold-acme-MemberApi', terminationProtection: true });
     expect(appOf([{ id: 'bank-a', folder: '/bank-a' }]).stack).toBeUndefined();
     // One that is switched off may leave.
     expect(appOf([member('bank-a', '222222222222', { enabled: false })]).stack).toBeDefined();
   });
 
-  test('requires a signature for each method, and has no other paths', () => {
+  test('the members’ API requires a signature for each method, and has no other paths', () => {
     const methods = Object.values(template.findResources('AWS::ApiGateway::Method')).map(
       ({ Properties }) => Properties,
     );
@@ -68,7 +68,7 @@ describe('the API of members on AWS', () => {
     expect(methods.every(({ Integration }) => Integration.Type === 'AWS_PROXY')).toBe(true);
   });
 
-  test('exposes only the members’ paths, over TLS 1.3', () => {
+  test('the members’ API exposes only the members’ paths, over TLS 1.3', () => {
     const [api] = Object.values(template.findResources('AWS::ApiGateway::RestApi'));
     const { Policy, SecurityPolicy, EndpointConfiguration } = api?.['Properties'] ?? {};
     expect({ SecurityPolicy, EndpointConfiguration }).toEqual({
@@ -81,7 +81,7 @@ describe('the API of members on AWS', () => {
     ).toBe(true);
   });
 
-  test('leaves the account’s logging role alone, and needs none', () => {
+  test('the members’ API leaves the account’s logging role alone, and needs none', () => {
     template.resourceCountIs('AWS::ApiGateway::Account', 0);
     template.hasResourceProperties('AWS::ApiGateway::Stage', {
       AccessLogSetting: Match.absent(),
@@ -89,7 +89,7 @@ describe('the API of members on AWS', () => {
     });
   });
 
-  test('is throttled and traced, and with `apiLogs` logs who called what, but no content', () => {
+  test('the members’ API is throttled and traced, and with `apiLogs` logs who called what, but no content', () => {
     const { stack: logged } = appOf([member('bank-a', '222222222222')], { aws: { ...PARTS.aws, apiLogs: true } });
     Template.fromStack(logged as Stack).hasResourceProperties('AWS::ApiGateway::Stage', {
       StageName: 'v1',
@@ -110,7 +110,7 @@ describe('the API of members on AWS', () => {
     expect(() => appOf([member('bank-a', '222222222222'), member('bank-a', '333333333333')])).toThrow(/same id/);
   });
 
-  test('passes AwsSolutions, also with an aws-cdk-lib that knows a newer runtime', () => {
+  test('the members’ API passes AwsSolutions, also with an aws-cdk-lib that knows a newer runtime', () => {
     Runtime.ALL.push(new Runtime('nodejs98.x', RuntimeFamily.NODEJS));
     // Another one: an app that was synthesized is not looked at again.
     const { app: checked } = appOf([member('bank-a', '222222222222')]);
@@ -166,17 +166,20 @@ describe('the policy of the API', () => {
     ['999999999999', 'v1/GET/nodes/consortium/backup', false],
     [ACCOUNT, 'v1/PATCH/nodes/consortium/backup', true],
     [ACCOUNT, 'v1/GET/members/bank-a', true],
-  ])('lets account %s call %s: %s', async (account, call, allowed) => {
+  ])('the API’s policy lets account %s call %s: %s', async (account, call, allowed) => {
     expect(await may(account, call)).toBe(allowed);
   });
 
-  test.each(['222222222222', ACCOUNT])('admits nobody from %s whom that account does not allow', async (account) => {
-    for (const path of ['members/bank-a', 'nodes/consortium/backup']) {
-      expect(await may(account, `v1/GET/${path}`, { own: [] })).toBe(false);
-    }
-  });
+  test.each(['222222222222', ACCOUNT])(
+    'the API’s policy admits nobody from %s whom that account does not allow',
+    async (account) => {
+      for (const path of ['members/bank-a', 'nodes/consortium/backup']) {
+        expect(await may(account, `v1/GET/${path}`, { own: [] })).toBe(false);
+      }
+    },
+  );
 
-  test('admits no unsigned request, whatever a method says', async () => {
+  test('the API’s policy admits no unsigned request, whatever a method says', async () => {
     expect(await may('222222222222', 'v1/GET/members/bank-a', { signed: false })).toBe(false);
   });
 });
@@ -233,11 +236,11 @@ describe('the role of the API’s Lambda', () => {
     ['kms:Sign', key('SigningKey'), {}, false],
     ['sts:AssumeRole', `arn:aws:iam::${ACCOUNT}:role/ledgerhold-acme-delivery`, {}, false],
     ['secretsmanager:GetSecretValue', `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:a-AbCdEf`, {}, false],
-  ])('%s on %s (%j) is %s', async (action, resource, context, allowed) => {
+  ])('for the API’s Lambda, %s on %s (%j) is %s', async (action, resource, context, allowed) => {
     expect(await iam({ role: 'MemberApi/Answer', action, resource, context })).toBe(allowed);
   });
 
-  test('gets no access to someone else’s bucket of the same name', async () => {
+  test('the API’s Lambda gets no access to someone else’s bucket of the same name', async () => {
     const call = { role: 'MemberApi/Answer', action: 's3:PutObject', resource: `${vault}members/a/00000001.json` };
     expect(await iam({ ...call, context: once, account: '999999999999' })).toBe(false);
   });

@@ -40,7 +40,7 @@ describe('a member’s bucket', () => {
     expect(resources(Template.fromStack(stack).toJSON())).toEqual(printed);
   });
 
-  test('is retained, private and versioned', () => {
+  test('a member’s bucket is retained, private and versioned', () => {
     expect(resources(buildMemberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({
       'AWS::S3::Bucket': {
         DeletionPolicy: 'Retain',
@@ -54,7 +54,7 @@ describe('a member’s bucket', () => {
     });
   });
 
-  test('its name fits S3’s limit for any network and member name', () => {
+  test('a member’s bucket name fits S3’s limit for any network and member name', () => {
     const long = { ...plain, network: 'n'.repeat(40), member: 'm'.repeat(40) };
     const [, prefix] =
       /"BucketNamePrefix":"(.*?)"/.exec(JSON.stringify(buildMemberCloudFormation(MemberBucketSpec.parse(long)))) ?? [];
@@ -65,7 +65,7 @@ describe('a member’s bucket', () => {
     expect(JSON.stringify(buildMemberCloudFormation(cut))).toContain(`"ledgerhold-${'n'.repeat(20)}"`);
   });
 
-  test('provides the statement that an existing key’s policy needs', () => {
+  test('the member bucket construct provides the statement that an existing key’s policy needs', () => {
     const { keyStatement } = new MemberBucket(new Stack(), 'Destination', { ...plain, key: KEY });
     expect(keyStatement.toStatementJson()).toMatchObject({ Action: ['kms:GenerateDataKey', 'kms:Decrypt'] });
   });
@@ -76,11 +76,11 @@ describe('a member’s bucket', () => {
     expect(() => new MemberBucket(new Stack(), 'C', { ...plain, key: 'alias/mine' })).toThrow('full ARN');
   });
 
-  test.each(VARIANTS)('satisfies cdk-nag with %s', (_what, props) => {
+  test.each(VARIANTS)('a member’s bucket satisfies cdk-nag with %s', (_what, props) => {
     expect(synth((stack) => new MemberBucket(stack, 'Destination', props))).not.toThrow();
   });
 
-  test('fails cdk-nag without its acknowledgements', () => {
+  test('a member’s bucket fails cdk-nag without its acknowledgements', () => {
     expect(synth((stack) => new Bucket(stack, 'Destination'))).toThrow('AwsSolutions-S10');
   });
 });

@@ -41,13 +41,13 @@ if (own === undefined) throw new Error('there is no stack of deliveries');
 const template = Template.fromStack(own);
 
 describe('deliveries on AWS', () => {
-  test('get a separate protected stack, only if the config has members with accounts', () => {
+  test('deliveries on AWS get a separate protected stack, only if the config has members with accounts', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Delivery', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
     expect(appOf([{ id: 'bank-a', folder: './bank-a' }]).own).toBeUndefined();
   });
 
-  test('start every hour, and have fixed names', () => {
+  test('deliveries on AWS start every hour, and have fixed names', () => {
     template.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression: 'rate(1 hour)' });
     for (const name of ['ledgerhold-acme_Deliveries', 'ledgerhold-acme_Delivery']) {
       template.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: name });
@@ -68,7 +68,7 @@ describe('deliveries on AWS', () => {
     expect(sealing(appOf(undefined).stacks)[0]?.['Properties'].Environment.Variables.DELIVERIES).toBe('');
   });
 
-  test('appear on the network’s dashboard only if there are deliveries', () => {
+  test('deliveries on AWS appear on the network’s dashboard only if there are deliveries', () => {
     const boards = (all: typeof stacks) =>
       all.flatMap((stack) => Object.values(Template.fromStack(stack).findResources('AWS::CloudWatch::Dashboard')));
     for (const gauge of ['MembersSuspended', 'MembersLagging', 'BackfillsStalled', 'MemberLag', 'MemberLagBlocks']) {
@@ -106,7 +106,7 @@ describe('deliveries on AWS', () => {
     expect(stateAfter(0, 0, 0, undefined, undefined, undefined)).toBe('ALARM');
   });
 
-  test('pass cdk-nag', async () => {
+  test('deliveries on AWS pass cdk-nag', async () => {
     const nagged = appOf(MEMBERS).app;
     Validations.of(nagged).addPlugins(new AwsSolutionsChecks(nagged));
     expect(() => nagged.synth()).not.toThrow();

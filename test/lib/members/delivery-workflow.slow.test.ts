@@ -35,7 +35,7 @@ describe('the workflow that checks all members', () => {
     return { run, started, looks: () => look };
   }
 
-  test('starts a delivery to each member that is behind, page after page', async () => {
+  test('the delivery workflow starts a delivery to each member that is behind, page after page', async () => {
     const { run, started, looks } = looking([
       { pages: [['a', 'b'], ['c']], more: true },
       { pages: [['d']], more: false },
@@ -44,13 +44,13 @@ describe('the workflow that checks all members', () => {
     expect([started.toSorted(), looks()]).toEqual([['a', 'b', 'c', 'd'], 2]);
   });
 
-  test('ends at once if no member is behind', async () => {
+  test('the delivery workflow ends at once if no member is behind', async () => {
     const { run, started, looks } = looking([{ pages: [], more: false }]);
     await run();
     expect([started, looks()]).toEqual([[], 1]);
   });
 
-  test('retries throttled starts', async () => {
+  test('the delivery workflow retries throttled starts', async () => {
     const { run, started } = looking([{ pages: [['a']], more: false }], 2);
     await run();
     expect(started).toEqual(['a']);
@@ -75,13 +75,13 @@ describe('the delivery to one member', () => {
     };
   }
 
-  test('repeats while there is more to deliver', async () => {
+  test('the delivery workflow repeats while there is more to deliver', async () => {
     const { run, asked } = delivering([true, true, true, false]);
     await run();
     expect(asked).toEqual(Array(4).fill('bank-a'));
   });
 
-  test('retries an unreachable vault, and fails with a named error if it stays so', async () => {
+  test('the delivery workflow retries an unreachable vault, and fails with a named error if it stays so', async () => {
     const away = new VaultUnavailable('away', 'Wait.');
     const healing = delivering([away, false]);
     await healing.run();

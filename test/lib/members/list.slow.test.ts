@@ -80,7 +80,7 @@ describe('a Lambda that uses the member list', () => {
       .filter((name) => readdirSync(join(folder, name)).includes('list.json'))
       .map((name) => [name, JSON.parse(readFileSync(join(folder, name, 'list.json'), 'utf8'))] as const);
 
-  test('has the member list in its bundle, and no other Lambda does', () => {
+  test('a Lambda that needs the member list has it in its bundle, and no other Lambda does', () => {
     const lists = listed().map(([, list]) => list);
     expect(lists.map((list) => Object.keys(list).toSorted()).toSorted()).toEqual([
       ['chains', 'members'],
@@ -91,7 +91,7 @@ describe('a Lambda that uses the member list', () => {
     for (const { members = all, off = [] } of lists) expect([members, off]).toEqual([all, []]);
   });
 
-  test('serves the first and the last listed member, each only for its own account', async () => {
+  test('a Lambda serves the first and the last listed member, each only for its own account', async () => {
     const s3 = await startFaultyS3();
     const asset = listed().find(([, list]) => 'chains' in list)?.[0] ?? '';
     const ask = (n: number, of: number) => buildApiEvent({ account: accountOf(of) }, 'GET', `/members/${idOf(n)}`);

@@ -109,7 +109,7 @@ const failing =
   };
 
 describe('the backup workflow', () => {
-  test('claims the run, plans, backs up stage by stage, and returns the finished backup', async () => {
+  test('the backup workflow claims the run, plans, backs up stage by stage, and returns the finished backup', async () => {
     const { calls, run } = backup();
     const state = await run();
     expect(state).toMatchObject({ run: input, sealManifest: { set: 'validator-1/1', verdict: 'proven' } });
@@ -121,7 +121,7 @@ describe('the backup workflow', () => {
     }
   });
 
-  test('finishes every component of a stage before the next stage starts', async () => {
+  test('the backup workflow finishes every component of a stage before the next stage starts', async () => {
     const { calls, run } = backup(undefined, 'taken', 3);
     await run();
     for (const [index, wave] of WAVES.slice(1).entries()) {
@@ -133,23 +133,26 @@ describe('the backup workflow', () => {
     expect(calls.indexOf('start wallet')).toBeLessThan(calls.indexOf('finish app'));
   });
 
-  test('polls until a component’s backup has ended', async () => {
+  test('the backup workflow polls until a component’s backup has ended', async () => {
     const { calls, run } = backup(undefined, 'taken', 5);
     await run();
     expect(calls.filter((call) => call === 'poll participant')).toHaveLength(5);
   });
 
-  test.each(['sealed', 'running'])('does nothing more if the scheduled run is %s', async (outcome) => {
-    const { calls, run } = backup(undefined, outcome);
-    expect(await run()).toEqual({ run: input, claimSlot: { run: input, outcome, fence: 1, set: '' } });
-    expect(calls).toEqual(['claim exec-1']);
-  });
+  test.each(['sealed', 'running'])(
+    'the backup workflow does nothing more if the scheduled run is %s',
+    async (outcome) => {
+      const { calls, run } = backup(undefined, outcome);
+      expect(await run()).toEqual({ run: input, claimSlot: { run: input, outcome, fence: 1, set: '' } });
+      expect(calls).toEqual(['claim exec-1']);
+    },
+  );
 });
 
 describe('a briefly unreachable vault', () => {
   const away = () => new VaultUnavailable('it does not answer', 'Wait.');
   test.each(['claim exec-1', 'start app', 'poll app', 'finish app', 'seal', 'promote'])(
-    'is retried by %s',
+    'a briefly unreachable vault is retried by %s',
     async (at) => {
       const { calls, run } = backup(failing(at, away(), 1));
       await run();
@@ -170,7 +173,7 @@ describe('a service that is throttled', () => {
     ['promote', secrets],
     ['start identities', kms],
     ['seal', kms],
-  ])('is retried by %s: %s', async (at, error) => {
+  ])('a throttled service is retried by %s: %s', async (at, error) => {
     const { calls, run } = backup(failing(at, error, 1));
     await run();
     expect(calls.filter((call) => call === at)).toHaveLength(2);

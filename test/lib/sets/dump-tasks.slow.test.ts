@@ -49,7 +49,7 @@ function deployment(place: string, context: Record<string, unknown> = { [UNBUNDL
 }
 
 describe('a node with fargate', () => {
-  test('dumps its databases in tasks, by address or secret ARN, using nothing local', () => {
+  test('a node with `fargate` dumps its databases in tasks, by address or secret ARN, using nothing local', () => {
     const sources = getCaptureSources(configWith(PLACE));
     expect(sources).toEqual({
       'sync-1': {
@@ -76,7 +76,7 @@ describe('a node with fargate', () => {
     [`url: 'postgres://u@h/d', tools: /opt/pg`],
     [`url: 'postgres://u@h/d', sslRootCert: ./ca.pem`],
     [`url: 'postgres://u@h/d', database: { command: printenv DB }`],
-  ])('does not deploy what a task cannot access: %s', (participant) => {
+  ])('a node with `fargate` does not deploy what a task cannot access: %s', (participant) => {
     const sources = getCaptureSources(configWith(PLACE, participant))['sync-1'];
     expect(sources?.['participant']).toMatchObject({ elsewhere: { kind: 'postgres' } });
   });
@@ -109,7 +109,7 @@ describe('a node’s Fargate dump tasks', () => {
     expect(names).toEqual(['ENVELOPE_KEY', 'VAULT_ACCOUNT', 'VAULT_BUCKET', 'VAULT_LOCK', 'VAULT_PREFIX']);
   });
 
-  test('are known to the step that starts them', () => {
+  test('dump tasks are known to the step that starts them', () => {
     const { stack, backup } = made;
     expect(stack.resolve(DumpPlacements.parse(backup.dumps?.places))).toMatchObject({
       'sync-1': { subnets: ['subnet-0a1b2c3d', 'subnet-0b2c3d4e'], securityGroups: ['sg-0a1b2c3d'] },

@@ -44,7 +44,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
         .flatMap(({ Action }) => [Action].flat().map((action) => `${/Steps(\w+?)Role/.exec(id)?.[1]} ${action}`)),
     );
 
-  test('lets one function read the node’s password, from inside the private network', () => {
+  test('the stack lets only one function read the node’s password, from inside the private network', () => {
     expect(rightsTo(ARN)).toEqual(['StartCapture secretsmanager:GetSecretValue']);
     const [[, lambda] = []] = Object.entries(template.findResources('AWS::Lambda::Function')).filter(([id]) =>
       id.includes('StartCapture'),
@@ -62,7 +62,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     ]);
   });
 
-  test('passes cdk-nag', () => expect(() => app.synth()).not.toThrow());
+  test('a stack with ledger-specific backup code passes cdk-nag', () => expect(() => app.synth()).not.toThrow());
 
   test('the environment’s size matches the estimate', () => {
     const [variables] = Object.values(template.findResources('AWS::Lambda::Function'))

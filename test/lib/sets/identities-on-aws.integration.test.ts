@@ -124,7 +124,7 @@ const gone = () => new ResourceNotFoundException({ message: 'gone', $metadata: {
 const current = ({ secrets }: ReturnType<typeof deployed>) => secrets.holderOf(SECRET, 'AWSCURRENT');
 
 describe('identities of a deployed node', () => {
-  test('become current when their backup finishes, and the receipt has their version', async () => {
+  test('a node’s identities become current when their backup finishes, and the receipt has their version', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     expect(await fixture.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
@@ -139,7 +139,7 @@ describe('identities of a deployed node', () => {
     expect(fixture.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('changing from A to B and back makes A current again', async () => {
+  test('identities that change from A to B and back make A current again', async () => {
     const fixture = deployed();
     const a = buildIdentitiesDump('a');
     const b = { ...a, keys: buildIdentitiesDump('b').keys };
@@ -157,7 +157,7 @@ describe('identities of a deployed node', () => {
   test.each([
     ['an HTML page', '<html>maintenance</html>'],
     ['identities without keys', { ...buildIdentitiesDump('a'), keys: [] }],
-  ])('are not stored anywhere when the validator answers with %s', async (_, says) => {
+  ])('a node’s identities are not stored anywhere when the validator answers with %s', async (_, says) => {
     const fixture = deployed();
     const placeholder = current(fixture);
     fixture.validator.says = says;
@@ -169,7 +169,7 @@ describe('identities of a deployed node', () => {
     expect([...fixture.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
   });
 
-  test('stay current while later backups have none, until new ones arrive', async () => {
+  test('a node’s identities stay current while later backups have none, until new ones arrive', async () => {
     const fixture = deployed();
     const identities = fixture.validator.says;
     await fixture.backup('s1');
@@ -182,7 +182,7 @@ describe('identities of a deployed node', () => {
     expect(await fixture.backup('s3')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
   });
 
-  test('stay in the backup if copying them to the secret fails, and the databases are still backed up', async () => {
+  test('a node’s identities stay in the backup if copying them to the secret fails, and the databases are still backed up', async () => {
     const fixture = deployed();
     fixture.secrets.mock.on(PutSecretValueCommand).rejects(gone());
     expect(await fixture.backup('s1')).toMatchObject({
@@ -192,14 +192,14 @@ describe('identities of a deployed node', () => {
     expect(await fixture.notesOf('s1')).toMatchObject({ class: 'plaintext' });
   });
 
-  test('are not fetched if they are kept elsewhere, and the backup says where', async () => {
+  test('a node’s identities are not fetched if they are kept elsewhere, and the backup says where', async () => {
     const fixture = deployed({ keptIdentities: { keptElsewhere: 'in the safe' } });
     expect(await fixture.backup('s1')).toMatchObject({ sealManifest: { verdict: 'proven' } });
     expect(await fixture.notesOf('s1')).toEqual({ absent: 'kept-elsewhere', why: 'in the safe' });
     expect(fixture.asked).toEqual([]);
   });
 
-  test('do not become current if the backup does not finish', async () => {
+  test('a node’s identities do not become current if the backup does not finish', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     fixture.readings['app'] = buildReading('app', 'seen', 99);
@@ -211,7 +211,7 @@ describe('identities of a deployed node', () => {
     expect(current(fixture)).toBe((await fixture.notesOf('s2'))['secret.versionId']);
   });
 
-  test('are in no state, receipt or event of the run', async () => {
+  test('a node’s identities are in no state, receipt or event of the run', async () => {
     const fixture = deployed();
     const dump = buildIdentitiesDump('a');
     fixture.validator.says = dump;
@@ -225,7 +225,7 @@ describe('identities of a deployed node', () => {
 });
 
 describe('making backed-up identities current', () => {
-  test('has nothing to do for a node without identities', async () => {
+  test('promoting identities does nothing for a node that has none', async () => {
     const fixture = deployed();
     const before = current(fixture);
     expect(await fixture.backup('s1', ['app', 'ledger'])).toMatchObject({ promoteIdentities: { promoted: [] } });
@@ -244,7 +244,7 @@ describe('making backed-up identities current', () => {
     expect(current(fixture)).toBe(newest);
   });
 
-  test('trusts only receipts and manifests of finished backups', async () => {
+  test('promoting identities trusts only receipts and manifests of finished backups', async () => {
     const fixture = deployed();
     const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };

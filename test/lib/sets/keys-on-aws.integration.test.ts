@@ -113,7 +113,7 @@ function deployed(
 }
 
 describe('the keys of a MultiChain node in a stack', () => {
-  test('are in a verified backup, and in the node’s secret from then on', async () => {
+  test('a MultiChain node’s keys are in a verified backup, and in the node’s secret from then on', async () => {
     const { chain, keys } = makeNetwork(20);
     await using node = await startOwner({ chain, keys });
     const { vault, seen, backup, receipt, current } = deployed(node);
@@ -130,7 +130,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(everything).not.toContain(password);
   });
 
-  test('are stored only in the vault if they do not fit into a secret, which says where', async () => {
+  test('a MultiChain node’s keys are stored only in the vault if they do not fit into a secret, which says where', async () => {
     const network = makeNetwork(20);
     await using node = await startOwner(network);
     for (const key of network.keys) node.put({ address: key.address, key, label: randomBytes(3000).toString('hex') });
@@ -141,7 +141,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(current()).toMatchObject({ vault: { key: artifacts[0]?.key } });
   });
 
-  test('are asked for only in a private network if the node has no TLS', async () => {
+  test('a MultiChain node’s keys are asked for only in a private network if the node has no TLS', async () => {
     await using node = await startOwner(makeNetwork(1));
     const withoutPlace = (source: CaptureSource | undefined) => {
       if (source === undefined || !('fetched' in source)) return source;

@@ -61,7 +61,7 @@ describe('the backup state machine', () => {
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
-  test('logs every event and none of its data', () => {
+  test('the state machine logs every event and none of its data', () => {
     template.hasResourceProperties('AWS::StepFunctions::StateMachine', {
       LoggingConfiguration: { Level: 'ALL', IncludeExecutionData: false },
     });
@@ -74,7 +74,7 @@ describe('a backup step’s Lambda', () => {
     return Object.keys(template.toJSON().Resources[id].Properties.Environment?.Variables ?? {});
   };
 
-  test('gets the environment variables that it declares, and runs on Node 24', () => {
+  test('a step’s Lambda gets the environment variables that it declares, and runs on Node 24', () => {
     for (const each of backup.steps.all) expect(new Set(environmentOf(each))).toEqual(new Set(each.step.env));
     const traced = { TracingConfig: { Mode: 'Active' } };
     const common = { Runtime: 'nodejs24.x', Architectures: ['arm64'], ...traced };
@@ -112,7 +112,7 @@ describe('a backup step’s Lambda', () => {
       [...logs, 's3:ListBucket', 's3:GetObject', ...key, 'secretsmanager:UpdateSecretVersionStage'],
     ],
     ['FailRun', [...logs, ...vault, ...key]],
-  ])('may do what it needs and nothing more: %s', (name, actions) => {
+  ])('a step’s Lambda may do what it needs and nothing more: %s', (name, actions) => {
     expect(
       statements(name)
         .flatMap(({ Action }) => Action)
@@ -120,7 +120,7 @@ describe('a backup step’s Lambda', () => {
     ).toEqual(actions.toSorted());
   });
 
-  test('may encrypt with the envelope key, but not decrypt', () => {
+  test('a step’s Lambda may encrypt with the envelope key, but not decrypt', () => {
     const envelope = Stack.of(backup).resolve(backup.storage.envelopeKey.keyArn);
     const used = template.findResources('AWS::IAM::Policy');
     const rights = Object.values(used)
@@ -138,7 +138,7 @@ describe('a backup step’s Lambda', () => {
     );
   });
 
-  test('reads only the secrets that the components name', () => {
+  test('a step’s Lambda reads only the secrets that the components name', () => {
     expect(statements('StartCapture')).toContainEqual(
       expect.objectContaining({ Action: 'secretsmanager:GetSecretValue', Resource: SECRET }),
     );
@@ -148,7 +148,7 @@ describe('a backup step’s Lambda', () => {
 describe('the secret of a node', () => {
   const arn = () => Stack.of(backup).resolve(backup.identities.arns)[0];
 
-  test('begins with a placeholder, has a key of its own, and outlives the stack', () => {
+  test('a node’s secret begins with a placeholder, has a key of its own, and outlives the stack', () => {
     template.hasResource('AWS::SecretsManager::Secret', {
       DeletionPolicy: 'RetainExceptOnCreate',
       Properties: Match.objectLike({
@@ -159,7 +159,7 @@ describe('the secret of a node', () => {
     });
   });
 
-  test('is written by one role, which may use its key only through Secrets Manager', () => {
+  test('a node’s secret is written by one role, which may use its key only through Secrets Manager', () => {
     const own = statements('StartCapture').filter(({ Resource }) => JSON.stringify(Resource) === JSON.stringify(arn()));
     expect(own.map(({ Action }) => Action)).toEqual([
       ['secretsmanager:PutSecretValue', 'secretsmanager:DescribeSecret'],
@@ -177,7 +177,7 @@ describe('the secret of a node', () => {
     });
   });
 
-  test('no role can read it, and only one can change its current version', () => {
+  test('no role can read a node’s secret, and only one can change its current version', () => {
     const rights = Object.values(template.findResources('AWS::IAM::Policy'))
       .flatMap(({ Properties }) => Properties.PolicyDocument.Statement as Statement[])
       .filter(({ Resource }) => JSON.stringify(Resource).includes(JSON.stringify(arn())))
@@ -192,7 +192,7 @@ describe('the secret of a node', () => {
     );
   });
 
-  test('is created only for a node whose identities are backed up by this stack', () => {
+  test('a node’s secret is created only for a node whose identities are backed up by this stack', () => {
     const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Without');
     new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('acme'), captures: {} });
     Template.fromStack(stack).resourceCountIs('AWS::SecretsManager::Secret', 0);
@@ -202,7 +202,7 @@ describe('the secret of a node', () => {
 });
 
 describe('the vault’s bucket', () => {
-  test('is versioned, locked, private, encrypted with its own key, and outlives the stack', () => {
+  test('the vault’s bucket is versioned, locked, private, encrypted with its own key, and outlives the stack', () => {
     template.hasResource('AWS::S3::Bucket', {
       DeletionPolicy: 'RetainExceptOnCreate',
       Properties: Match.objectLike({
@@ -223,7 +223,7 @@ describe('the vault’s bucket', () => {
     });
   });
 
-  test('refuses a write that could overwrite, parts of an upload excepted, and anything without TLS', () => {
+  test('the vault’s bucket refuses a write that could overwrite, parts of an upload excepted, and anything without TLS', () => {
     template.hasResourceProperties('AWS::S3::BucketPolicy', {
       PolicyDocument: Match.objectLike({
         Statement: Match.arrayWith([

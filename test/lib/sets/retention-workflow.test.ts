@@ -36,14 +36,14 @@ function retention(fault: (node: string, times: number) => void = () => {}) {
 }
 
 describe('a run of retention', () => {
-  test('goes through every node of the vault once, four at a time', async () => {
+  test('retention on AWS goes through every node of the vault once, four at a time', async () => {
     const { calls, run, most } = retention();
     await run();
     expect(calls.toSorted()).toEqual(NODES.toSorted());
     expect(most()).toBe(4);
   });
 
-  test('skips a node whose manifests do not verify, without blocking the others', async () => {
+  test('retention on AWS skips a node whose manifests do not verify, without blocking the others', async () => {
     const { calls, run } = retention((node) => {
       if (node === 'validator-1') throw new RetentionRefused('in doubt', 'Verify.');
     });
@@ -52,7 +52,7 @@ describe('a run of retention', () => {
   });
 
   test.each([new VaultUnavailable('away', 'Wait.'), new KmsUnavailable('a key', 'ThrottlingException')])(
-    'retries when the vault or KMS does not answer: %s',
+    'retention on AWS retries when the vault or KMS does not answer: %s',
     async (error) => {
       const { calls, run } = retention((node, times) => {
         if (node === 'besu-1' && times === 1) throw error;

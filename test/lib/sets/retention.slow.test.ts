@@ -44,13 +44,13 @@ describe('retention on AWS', () => {
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
-  test('has the only role of all that can delete anything', () => {
+  test('retention on AWS has the only role of all that can delete anything', () => {
     const deleting = statements().filter(([, { Action }]) => [Action].flat().some((action) => DELETES.test(action)));
     expect(deleting.length).toBeGreaterThan(0);
     for (const [id] of deleting) expect(id).toContain('RetentionStepsRetainNodeRole');
   });
 
-  test('deletes artifacts of its network, and snapshots with its name and tag', () => {
+  test('retention on AWS deletes artifacts of its network, and snapshots with its name and tag', () => {
     const own = statements().flatMap(([id, each]) => (id.includes('RetainNodeRole') ? [each] : []));
     const about = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
     expect(JSON.stringify(about('s3:DeleteObject').map(({ Resource }) => Resource))).toContain('/acme/sets/*/runs/*');
@@ -62,7 +62,7 @@ describe('retention on AWS', () => {
     ]);
   });
 
-  test('reads documents, and no dump or identity', () => {
+  test('retention on AWS reads documents, and no dump or identity', () => {
     const reads = statements()
       .filter(([id, { Action }]) => id.includes('RetainNodeRole') && [Action].flat().includes('s3:GetObject'))
       .flatMap(([, { Resource }]) => [Resource].flat().map((each) => JSON.stringify(each)));
@@ -70,7 +70,7 @@ describe('retention on AWS', () => {
     expect(patterns.toSorted()).toEqual(['*.json', '*.pem', '*.sig']);
   });
 
-  test('cannot delete a record: the bucket refuses it, whoever asks', () => {
+  test('retention on AWS cannot delete a record: the bucket refuses it, whoever asks', () => {
     const [policy] = Object.values(template.findResources('AWS::S3::BucketPolicy')).flatMap(({ Properties }) =>
       Properties.PolicyDocument.Statement.filter(({ Sid }: { Sid?: string }) => Sid === 'RecordsStay'),
     );
@@ -79,7 +79,7 @@ describe('retention on AWS', () => {
       expect(JSON.stringify(policy.Resource)).toContain(`/acme/sets/*/${kind}/*`);
   });
 
-  test('gets the retention policy, and nothing about any node', () => {
+  test('retention on AWS gets the retention policy, and nothing about any node', () => {
     template.hasResourceProperties('AWS::Lambda::Function', {
       Environment: {
         Variables: { RETENTION: '{"keep":{"keepLast":6,"daily":7},"timeZone":"Europe/Zurich"}', NETWORK: 'acme' },

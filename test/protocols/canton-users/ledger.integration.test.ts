@@ -116,7 +116,7 @@ describe('a participant restored to a time before its users were created', () =>
   });
   afterEach(async () => fresh[Symbol.asyncDispose]());
 
-  test('a dry run shows missing users and rights removed since, and changes nothing', async () => {
+  test('a dry run of restoring users shows missing users and rights removed since, and changes nothing', async () => {
     const { stdout } = await cli(...usersRestore('--dry-run'));
     expect(stdout).toContain(`  - user bob@example.com: CanActAs ${bob}, ParticipantAdmin\n`);
     expect(stdout).toContain(`  - right of user alice: CanActAs ${alice}\n`);

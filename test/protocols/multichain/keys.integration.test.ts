@@ -204,7 +204,7 @@ describe('backing up a wallet', () => {
     expect(stored).toEqual([]);
   });
 
-  test('a wrong password fails with RpcRefused', async () => {
+  test('a wrong RPC password fails with RpcRefused', async () => {
     await using node = await startOwner(makeNetwork(1));
     const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts([], 'wrong'));
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
@@ -320,28 +320,31 @@ describe('restoring a wallet’s keys', () => {
   test.each([
     ['is at block 8', { height: 8 }],
     ['is on another branch', { height: 53, hashAt: () => 'ab'.repeat(32) }],
-  ])('importing into a node that %s is refused, unless the backup’s block is waived', async (found, view) => {
-    const network = makeNetwork(1);
-    network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
-    const bytes = await captured(network);
-    const fixed = { getpeerinfo: [{}] };
-    await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
-    const error = await captureRejection(putBack(node, bytes));
-    expect(error).toMatchObject({
-      name: 'SetBlockMissing',
-      message: expect.stringContaining(`master ${found}, and lacks block 40`),
-    });
-    expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
-    const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
-    await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
-      name: 'SetBlockMissing',
-    });
-    expect(node.wallet.size).toBe(0);
-    expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
-      mining: expect.stringContaining('it lacks block 40 of the backup'),
-    });
-    expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
-  });
+  ])(
+    'importing keys into a node that %s is refused, unless the check of the backup’s block is waived',
+    async (found, view) => {
+      const network = makeNetwork(1);
+      network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
+      const bytes = await captured(network);
+      const fixed = { getpeerinfo: [{}] };
+      await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
+      const error = await captureRejection(putBack(node, bytes));
+      expect(error).toMatchObject({
+        name: 'SetBlockMissing',
+        message: expect.stringContaining(`master ${found}, and lacks block 40`),
+      });
+      expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
+      const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
+      await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
+        name: 'SetBlockMissing',
+      });
+      expect(node.wallet.size).toBe(0);
+      expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
+        mining: expect.stringContaining('it lacks block 40 of the backup'),
+      });
+      expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
+    },
+  );
 
   test('a key restore is refused while a peer has a longer chain, connected or only named in the config', async () => {
     const network = makeNetwork(1);

@@ -132,7 +132,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     expect(read).toHaveLength(7);
   });
 
-  test.each(BAD)('a receipt %s is refused, and nothing counts as delivered', async (_, spoil, named) => {
+  test.each(BAD)('a delivery receipt %s is refused, and nothing counts as delivered', async (_, spoil, named) => {
     const made = await fixture();
     const { vault, member, run, history, held } = made;
     await spoil(made);

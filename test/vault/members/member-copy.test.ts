@@ -26,7 +26,7 @@ async function prove(vault: MemoryVault, more = {}) {
   return { ...report, all: findings, codes: findings.map(({ code }) => code) };
 }
 
-test('a member with only the earlier public key accepts its successor, with a note', async () => {
+test('a member that trusts only the earlier signing key accepts its successor, with a note', async () => {
   const { history, join, run, storeOf } = createDeliveryFixture();
   await history.seal(Buffer.from('a'));
   await join('bank-a');
@@ -60,7 +60,7 @@ describe('a member’s copy', () => {
     expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} refers to`);
   });
 
-  test('verification is unknown before the first manifest has arrived', async () => {
+  test('a member’s copy cannot be verified before the first manifest has arrived', async () => {
     const { status, codes } = await prove(await createMemberCopy(fixture.vault, 0));
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });
@@ -80,7 +80,7 @@ describe('a member’s copy', () => {
     'chain/consortium/records/a/b.json',
     'zzz/1.json',
     'keyring/1.pem',
-  ])('an unrelated %s is reported, and does not fail verification', async (key) => {
+  ])('an unrelated %s in a member’s copy is reported, and does not fail verification', async (key) => {
     const vault = await createMemberCopy(fixture.vault);
     await vault.putOnce(key, Buffer.from('x'));
     const { status, codes, all } = await prove(vault);

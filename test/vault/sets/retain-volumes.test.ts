@@ -82,7 +82,7 @@ async function withSets(...days: number[]) {
 }
 
 describe('retention of backups with volume snapshots', () => {
-  test('deletes the snapshots of backups that no rule keeps, and no others', async () => {
+  test('retention deletes the snapshots of backups that no rule keeps, and no others', async () => {
     const { vault, cluster, plan, ports, slots } = await withSets(1, 2, 3);
     const [first] = cluster.keys();
     cluster.set('toys/by-hand', { kind: 'volume', id: 'toys/by-hand', isReady: true, slot: 'slot-1', fence: 1 });
@@ -113,7 +113,7 @@ describe('retention of backups with volume snapshots', () => {
     }
   });
 
-  test('leaves a snapshot that something still uses to a later run', async () => {
+  test('retention leaves a snapshot that something still uses to a later run', async () => {
     const { plan, ports, slots } = await withSets(1, 2);
     const [first] = (await ports.volumes.list()).snapshots;
     const inUse = { ...ports, volumes: { ...ports.volumes, remove: async () => 'busy' as const } };
@@ -122,7 +122,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(slots()).toEqual(['slot-2']);
   });
 
-  test('deletes the snapshot of a failed run after a day', async () => {
+  test('retention deletes the snapshot of a failed run after a day', async () => {
     const { capture, plan, ports, slots } = await withSets(1);
     await capture(8, false);
     await capture(2, false);
@@ -130,7 +130,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(slots()).toEqual(['slot-1', 'slot-8']);
   });
 
-  test('reports a backup as damaged if its snapshot is missing or not ready, and does not count it', async () => {
+  test('retention reports a backup as damaged if its snapshot is missing or not ready, and does not count it', async () => {
     const { cluster, plan } = await withSets(1, 2);
     const [, last = ''] = cluster.keys();
     const snapshot = cluster.get(last);

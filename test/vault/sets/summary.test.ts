@@ -153,7 +153,7 @@ describe('after retention has written a summary', () => {
     ['a kept manifest is missing', (vault) => vault.remove(getManifestKey(node, 39))],
     ['a newer manifest is missing', (vault) => vault.remove(getManifestKey(node, 41))],
     ['a tombstone has no manifest', (vault) => vault.overwrite(getTombstoneKey(node, 50), Buffer.from('{}'))],
-  ])('retention refuses if %s', async (_, spoil) => {
+  ])('retention refuses to run if %s', async (_, spoil) => {
     const vault = small.copy();
     await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
     await spoil(vault);

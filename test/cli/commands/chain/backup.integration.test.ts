@@ -115,7 +115,7 @@ describe('the chain of a consortium', () => {
     });
   });
 
-  test('a validator that is down stalls the run, is reported, and no backup appears', async () => {
+  test('a validator that is down stalls a chain’s backup, which reports it and stores nothing', async () => {
     const [, , other] = nodes;
     await other?.[Symbol.asyncDispose]();
     nodes.pop();
@@ -127,7 +127,7 @@ describe('the chain of a consortium', () => {
     expect((await cli('history')).json()).toMatchObject({ error: { name: 'UsageError' } });
   });
 
-  test('an interrupted first run leaves nothing that verifies', async () => {
+  test('an interrupted first backup of a chain leaves nothing that passes verification', async () => {
     nodes[0]?.spoil(12, 'odd');
     expect((await cli('backup', '--slot', 'one')).exit).not.toBe(0);
     const verified = await cli('verify', '--deep', '--all');
@@ -164,7 +164,7 @@ describe('the chain of a consortium', () => {
     expect(JSON.stringify(verified.json())).toContain('chain/consortium/one-block-8-15.rlp.zst');
   });
 
-  test('with a genesis, a block without a quorum is not stored, and verify --deep names the signers', async () => {
+  test('with a genesis file, a block without enough signatures is not stored, and verify --deep names the signers', async () => {
     const validators = await createMembers(4);
     const block = { protocol: 'qbft', validators } as const;
     const grown = await buildSealedChain(Array.from({ length: 20 }, () => block));

@@ -77,7 +77,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('members in the config are reported until they are registered', async () => {
+  test('members that are in the config but not registered are reported', async () => {
     await fixture.configure('members: [ { id: bank-a, folder: ./bank-a } ]\n');
     expect((await cli('members', 'list')).json()).toMatchObject({ code: 'NO_MEMBERS', unregistered: ['bank-a'] });
     expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
@@ -114,7 +114,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('deliver')).json()).toMatchObject({ code: 'DELIVERED' });
   });
 
-  test('checking an emptied folder does not hide the loss, since the test file is written only once', async () => {
+  test('checking a member’s emptied folder again still reports the loss', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     await rm(join(fixture.cwd, 'bank-a'), { recursive: true });
@@ -249,7 +249,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'receipts', 'bank-x')).json()).toMatchObject({ error: { name: 'UsageError' } });
   });
 
-  test('each member gets signed read-back results with its receipts', async () => {
+  test('each member gets the signed results of re-reading its files, along with its receipts', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const vault = createFolderVault(join(fixture.cwd, 'vault'));
@@ -301,7 +301,7 @@ describe('members of a network on one machine', () => {
     [['members', 'check', 'bank-x'], 'UsageError', 2],
     [['members', 'suspend', '../bank-a'], 'UsageError', 2],
     [['deliver', '--member', 'bank-x'], 'UsageError', 2],
-  ] as const)('%j is refused, and nothing is written', async (args, name, exit) => {
+  ] as const)('the members command %j is refused, and nothing is written', async (args, name, exit) => {
     const refused = await cli(...args);
     expect(refused.json()).toMatchObject({ ok: false, error: { name } });
     expect(refused.exit).toBe(exit);
@@ -389,7 +389,7 @@ describe('members of a network on one machine', () => {
     }
   });
 
-  test('a missing folder fails its check, and gets nothing until it exists', async () => {
+  test('a member whose folder is missing fails its check, and gets nothing until it exists', async () => {
     const added = await cli('members', 'add', 'bank-a', '--folder', 'nowhere', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_FAILED', check: { faults: [{ name: 'NO_SUCH_FOLDER' }] } });
     expect(added.exit).toBe(1);

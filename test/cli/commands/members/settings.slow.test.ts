@@ -66,7 +66,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await filesOf('consortium')).toHaveLength(3);
   });
 
-  test('an unchanged setting writes no new version', async () => {
+  test('setting a member’s option to its current value writes no new version', async () => {
     const before = await versions();
     expect((await cli('members', 'set', 'bank-a', '--target', '--all-chains')).json()).toMatchObject({
       code: 'ACTIVE',
@@ -82,7 +82,7 @@ describe('the operator changes a member’s settings', () => {
     [['bank-a', '--chains', '../sets'], 'UsageError', 2],
     [['bank-a', '--chains', 'consortium', '--all-chains'], 'UsageError', 2],
     [['bank-x', '--no-target'], 'UsageError', 2],
-  ] as const)('%j is refused as %s, and nothing is written', async (args, name, exit) => {
+  ] as const)('the member setting %j is refused as %s, and nothing is written', async (args, name, exit) => {
     const before = await versions();
     const refused = await cli('members', 'set', ...args);
     expect(refused.json()).toMatchObject({ ok: false, error: { name } });
@@ -116,7 +116,7 @@ describe('bad input', () => {
   });
 
   test.each(['', 'a'.repeat(301), 'two\nlines', 'red \u001b[31m'])(
-    'the reason %j of a suspension is refused',
+    'suspending a member with the reason %j is refused',
     async (reason) => {
       const before = await versions();
       expect((await cli('members', 'suspend', 'bank-a', '--reason', reason)).exit).toBe(2);

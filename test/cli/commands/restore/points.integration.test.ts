@@ -99,7 +99,7 @@ describe('restore plan --at', () => {
     expect({ exit, json: json() }).toMatchObject({ exit: 3, json: { open: expect.arrayContaining(open) } });
   });
 
-  test('restore check refuses a tolerance that is no duration', async () => {
+  test('restore check rejects a tolerance that is not a duration', async () => {
     const { exit, stderr } = await network.cli(['restore', 'check', 'plan.json', '--tolerance', '90']);
     expect({ exit, stderr }).toMatchObject({ exit: 2, stderr: expect.stringContaining('--tolerance 90 is not') });
   });

@@ -101,7 +101,7 @@ nodes:
     });
   });
 
-  test('plans say what is backed up and what to restore first, and default to the chain', async () => {
+  test('plans for a chain with Tessera say what is backed up and what to restore first, and default to the chain', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({

@@ -148,7 +148,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect(await writes()).toBe(true);
   });
 
-  test('the writers are restarted after a killed backup', async () => {
+  test('services stopped for a backup are restarted after the backup is killed', async () => {
     await script('stop.sh');
     const folder = join(cwd, '.ledgerhold', 'halted');
     await mkdir(folder, { recursive: true });

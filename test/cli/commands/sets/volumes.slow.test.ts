@@ -72,7 +72,7 @@ nodes:
     await rm(folder, { recursive: true, force: true });
   });
 
-  test('is refused while a client can write to it, and no snapshot is left', async () => {
+  test('a volume backup is refused while a client can write to it, and no snapshot is left', async () => {
     const before = await snapshots();
     const writer = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const { json } = await cli('backup');
@@ -107,7 +107,7 @@ nodes:
     expect(await readdir(folder)).not.toContain('stopped');
   });
 
-  test('is refused if its server has pg_wal on another volume', async () => {
+  test('a volume backup is refused if its server has pg_wal on another volume', async () => {
     const other = await startThrowawayPostgres({ settings: CRASH_SAFE_SETTINGS });
     const log = join(other.socketDir, 'data', 'pg_wal');
     await rename(log, `${log}-old`);
@@ -124,7 +124,7 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining('pg_wal') } });
   });
 
-  test('is snapshotted without `quiesce` while a writer is connected, once for both databases', async () => {
+  test('a volume is snapshotted without `quiesce` while a writer is connected, once for both databases', async () => {
     const config = (await readFile(join(folder, 'ledgerhold.yaml'), 'utf8'))
       .replace(/ +quiesce.*\n/, '')
       .replace('./vault', './running-vault')
@@ -145,7 +145,7 @@ nodes:
     expect([exit === 0, JSON.stringify(json)]).toEqual([false, expect.stringContaining('is gone')]);
   });
 
-  test('its snapshot is deleted if another volume is not ready in time, or the run names the leftover', async () => {
+  test('a volume’s snapshot is deleted if another volume is not ready in time, or the run names the leftover', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     const second = 'volume: { namespace: canton, claim: seq-data, readyWithin: 1 second }';
     const both = config.replace('env: SEQUENCER }', `env: SEQUENCER }, ${second}`);
@@ -169,7 +169,7 @@ nodes:
     }
   });
 
-  test('is restored by the plan’s commands, and verified before the node starts', async () => {
+  test('a database on a volume is restored by the plan’s commands, and verified before the node starts', async () => {
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
     expect(await snapshots()).toHaveLength(1);
     expect(await cli('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });

@@ -135,7 +135,7 @@ describe('a run over a chain', () => {
     expect(entries.map(({ canonical }) => canonical)).toEqual([true, false, false, true, true]);
   });
 
-  test('a reorganisation while a file is read leaves no file', async () => {
+  test('a chain reorganization while blocks are exported leaves no file', async () => {
     const it = await createHistoryFixture(4);
     const other = await extendChain(it.node.chain, 2, buildBranch(2, 2));
     it.node.onBlock = (number) => {
@@ -146,7 +146,7 @@ describe('a run over a chain', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('a reorganisation between the agreement and the first file leaves no file', async () => {
+  test('a chain reorganization after the validators agreed, but before the first file, leaves no file', async () => {
     const it = await createHistoryFixture(4);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 4, buildBranch(4, 1));
@@ -191,7 +191,7 @@ describe('a run over a chain', () => {
     expect(entries.map(({ canonical }) => canonical)).toEqual([true, true, true]);
   });
 
-  test('the agreement records the chain’s current hash at a record’s last block', async () => {
+  test('after a reorganization, the run records the new block hash at the end of each abandoned file', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -201,7 +201,7 @@ describe('a run over a chain', () => {
     expect(agreement?.value.orphaned.map(({ now }) => now)).toEqual([hashes[7], hashes[9]]);
   });
 
-  test('a node that is behind the saved blocks changes nothing', async () => {
+  test('a chain backup from a node that is behind the saved blocks changes nothing', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = { blocks: it.node.chain.blocks.slice(0, 7), hashes: it.node.chain.hashes.slice(0, 7) };
@@ -259,7 +259,7 @@ const acts: fc.Arbitrary<Act[]> = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-test('records stay gapless, linked and exact through any appends, reorganizations, crashes and restarts', async () => {
+test('a chain’s history stays gapless and exact through any appends, reorganizations, crashes and restarts', async () => {
   await fc.assert(
     fc.asyncProperty(acts, async (history) => {
       const it = await createHistoryFixture(5);
