@@ -70,7 +70,7 @@ async function fillSpliceValues({ server, endpoint, oauth, client }: DemoNetwork
     .replace('participant_put-your-migration-id-here', 'participant');
   const hosts = [...text.matchAll(/:\/\/(?:\w+@)?([\w.-]+)/g)].map(([, host]) => host);
   if (hosts.some((host = '') => !/^127\.|localhost$/.test(host)))
-    throw new Error(`values-splice.yaml names new hosts: ${hosts}`);
+    throw new Error(`values-splice.yaml names new hosts: ${hosts.join(', ')}`);
   return parse(text);
 }
 
@@ -107,7 +107,11 @@ async function backUpAndRestore(empty: Cluster, network: DemoNetwork): Promise<v
 
 async function queryParticipant({ participantUrl }: DemoNetwork, sql: string): Promise<void> {
   const client = await connectPostgres(participantUrl);
-  await client.query(sql).finally(() => client.end());
+  try {
+    await client.query(sql);
+  } finally {
+    await client.end();
+  }
 }
 
 async function main(): Promise<void> {

@@ -37,7 +37,11 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     const postgres = resources.adopt(await startThrowawayPostgres(), (each) => each.stop());
     runSql = async (database, sql) => {
       const client = await connectPostgres(postgres.url(database));
-      await client.query(sql).finally(() => client.end());
+      try {
+        await client.query(sql);
+      } finally {
+        await client.end();
+      }
     };
     await runSql('postgres', 'CREATE ROLE master LOGIN SUPERUSER');
     for (const role of ['app', 'participant'] as const) {
@@ -53,7 +57,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     there.state.elsewhere.push(network.rds.state);
     there.onCall(({ action, params }) => {
       if (action === 'ModifyDBInstance')
-        void runSql('postgres', `ALTER ROLE master PASSWORD '${params['MasterUserPassword']}'`);
+        void runSql('postgres', `ALTER ROLE master PASSWORD '${params['MasterUserPassword'] as string}'`);
       // An hour passes for each database with every call.
       for (const each of there.state.instances.values()) {
         Object.assign(each, { madeAt: each.madeAt - HOUR });

@@ -164,7 +164,7 @@ describe('with resources that the app defines', () => {
       [Action].flat().includes('kms:Decrypt') ? [Resource].flat() : [],
     );
 
-  test('tokens reach the functions, their policies and the published config', () => {
+  test('CDK tokens reach the functions, their policies and the published config', () => {
     expect(text).not.toMatch(/token-\d|-f{16}\d/);
     expect(JSON.stringify(listPolicy(/StartCapture/))).toMatch(/:db:<App[0-9A-F]{8}>/);
     expect(readPublishedConfig(template).nodes[0]).toMatchObject({
@@ -181,7 +181,7 @@ describe('with resources that the app defines', () => {
     expect(listDecryptableKeys(/Watchdog/)).toEqual(['<OwnKey>']);
   });
 
-  test('the database admits the tasks, and its key the second account', () => {
+  test('the app’s database admits the dump tasks, and its KMS key admits the second account', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroupIngress', {
       Description: 'Ledgerhold backs up validator-1',
     });
@@ -409,7 +409,10 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
   ],
   [
     'a second construct of the same network',
-    (stack) => new Ledgerhold(stack, 'Other', { network: 'acme', nodes: [createNode(stack, 'two')] }) && {},
+    (stack) => {
+      void new Ledgerhold(stack, 'Other', { network: 'acme', nodes: [createNode(stack, 'two')] });
+      return {};
+    },
     /has the network acme twice/,
   ],
 ])('%s is refused with a remedy', (_, getProps, message) => {

@@ -52,7 +52,13 @@ export async function discoverChain(
     network: `chain-${genesisHash.slice(2, 10)}`,
     nodes: [{ ...config, validators, ...(genesis !== undefined && { restore: { genesis: GENESIS } }) }],
     files,
-    found: [{ node: 'chain', title: `${CLIENT_COMMANDS[client].title} chain`, parts: [first, ...others].map((url) => new URL(url).host) }],
+    found: [
+      {
+        node: 'chain',
+        title: `${CLIENT_COMMANDS[client].title} chain`,
+        parts: [first, ...others].map((url) => new URL(url).host),
+      },
+    ],
     postgresVersions: [],
   };
 }

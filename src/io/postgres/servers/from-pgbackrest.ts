@@ -118,7 +118,11 @@ function toRestoredServer(
     `postgres://${encodeURIComponent(user)}@localhost:${port}/${encodeURIComponent(database)}?host=${encodeURIComponent(socketDir)}`;
   const withSession = async <T>(user: string, database: string, work: (session: Session) => Promise<T>) => {
     const session = await openSession(parseConnection({ url: formatUrl(user, database) }), options);
-    return work(session).finally(session.close);
+    try {
+      return await work(session);
+    } finally {
+      await session.close();
+    }
   };
   return {
     stop,
