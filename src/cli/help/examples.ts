@@ -7,7 +7,7 @@ const LIGHTNINGD = '-- --lightning-dir=/srv/lightning';
 /** The examples in `--help`, by command. A test checks that every command has one, and that each parses. */
 export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   '': [
-    ['Write a config and keys, then edit the config', 'init'],
+    ['Find a node, and write its config and keys', 'init postgres://canton@localhost'],
     ['Take backups on schedule', 'serve'],
     ['See whether each node can be restored', 'status'],
     ['Plan a restore', `restore plan ${IDENTITY} --out plan.json`],

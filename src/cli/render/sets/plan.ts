@@ -41,7 +41,7 @@ function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, 
     '',
     `${node.name}  ${protocol.title}`,
     ...plan.waves.flatMap((wave, index) => [
-      `  stage ${index + 1}${index === 0 ? '' : `, after stage ${index} has finished`}`,
+      index === 0 ? '  backed up first:' : '  backed up after those have finished:',
       ...formatTable(
         wave.map((component) => [`    ${component}`, calls.get(component) ?? '', plan.reasons[component] ?? '']),
       ),

@@ -7,7 +7,7 @@ import { isPgBackRestId, listPhysicalBackupIds } from '../../../core/sets/pgback
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../../../features/status/sets/list.ts';
 
-const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
+const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
 
 export function formatSetList(list: SetList, now: Date): string[] {
   const { vault, sets } = list;

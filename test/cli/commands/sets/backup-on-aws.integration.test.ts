@@ -225,7 +225,7 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({
       inProgress: null,
       running: [],
-      failed: { slot: 's1', error: { name: 'ExecutionGone', message: expect.stringContaining('takes over') } },
+      failed: { slot: 's1', error: { name: 'ExecutionGone', message: expect.stringContaining('can take over') } },
     });
   });
 
