@@ -230,7 +230,7 @@ nodes:
     await succeed('backup', '--slot', 'after');
     await network.stop();
     expect(await succeed('restore', 'test')).toContain('bank/3');
-    expect(await succeed('prune', '--damaged')).toContain('bank/2');
+    expect(await succeed('prune', '--damaged', '--verbose')).toMatch(/bank\/2 +removed/);
     await succeed('list');
   });
 };

@@ -28,7 +28,7 @@ describe('a replica that a backup stops', () => {
     expect(await json('show', 'latest')).toMatchObject({ signed: { verdict: { comparisons: [compared] } } });
     const size = expect.closeTo(64 * 2 ** 20, -6);
     expect(await json('sets')).toMatchObject({ sets: [{ bytes: size }] });
-    expect((await fixture.cli('show', 'latest')).stdout).toMatch(/pieces.json, 67.\d MB of 67.\d MB/);
+    expect((await fixture.cli('show', 'latest')).stdout).toMatch(/pieces.json, 67.\d MB, stored as 67.\d MB/);
     const plan = (await fixture.cli('restore', 'plan')).stdout;
     expect(plan).toMatch(/keys: .*\n +the peers know .* -initprivkey/);
     expect(plan.match(/-initprivkey/g)).toHaveLength(1);
