@@ -18,7 +18,7 @@ const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000);
 const FUTURE = inDays(365);
 
 describe('after the clock was a year ahead', () => {
-  test('after the clock was a year ahead, a lease can still be taken over or renewed', () => {
+  test('a backup’s lock can be taken over or renewed after the clock was a year ahead', () => {
     const lease = {
       state: 'held',
       fence: 1,
@@ -34,13 +34,13 @@ describe('after the clock was a year ahead', () => {
     expect(findLatestDueSlot(settings, 'UTC', NOW)).toEqual(new Date('2026-11-21T06:00:00Z'));
   });
 
-  test('after the clock was a year ahead, the re-reading of backups continues with today’s date', () => {
+  test('daily integrity checks of backups resume from today after the clock was a year ahead', () => {
     const newest = { day: toEpochDay(FUTURE), whole: true, at: FUTURE.toISOString() } as ReadBack;
     expect(isReadBackDue(newest, NOW)).toBe(true);
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
   });
 
-  test('verify accepts a re-reading date that goes backwards only if the earlier one was in the future', () => {
+  test('verify accepts integrity check dates that go backwards only if the earlier record was future-dated', () => {
     const upTo = [0, 0, 0, 0, 0, 0, 0];
     const on = (date: Date) =>
       ({ day: toEpochDay(date), at: NOW.toISOString(), receipts: 0, proven: 0, upTo }) as ReadBack;
@@ -48,7 +48,7 @@ describe('after the clock was a year ahead', () => {
     expect(verifyReadBackFollowsPrevious('key', on(inDays(-1)), on(NOW))).toMatchObject([{ code: 'READ_BACK_WRONG' }]);
   });
 
-  test('after the clock was a year ahead, a delivery is retried within the longest normal backoff', () => {
+  test('a failed upload is retried within the normal backoff after the clock was a year ahead', () => {
     expect(isRetryDue(scheduleNextRetry(null, FUTURE), NOW)).toBe(true);
     const longest = scheduleNextRetry({ ...scheduleNextRetry(null, NOW), failures: 20 }, NOW);
     expect(isRetryDue(longest, NOW)).toBe(false);

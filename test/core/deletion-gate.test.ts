@@ -26,12 +26,12 @@ test('nothing is deleted in another network’s vault', () => {
   expect(() => listDeletionRefusals({ network: 'other', store, backups: [] })).toThrow(ForeignVault);
 });
 
-test('the newest backup is protected from deletion, and so is the newest that was read, restored or decrypted', () => {
+test('cleanup never deletes the newest backup, nor the newest verified, restored or decrypted one', () => {
   const results: Result[] = [read(1), read(2), { kind: 'restore', seq: 3 }, { kind: 'key', seq: 4, opened: true }];
   expect(listRefused([{}, {}, {}, {}, {}, {}], results)).toEqual([2, 3, 4, 6]);
 });
 
-test('verifying a backup protects it only in the vault where it was read', () => {
+test('verifying a backup protects it from deletion only in the vault where it was verified', () => {
   const request = { network: 'net', backups: toBackups([{}, {}]), evidence: toEvidence([read(1)]) };
   expect([...listDeletionRefusals({ ...request, store: { ...store, role: 'second' } }).keys()]).toEqual([2]);
 });

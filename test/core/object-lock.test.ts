@@ -25,7 +25,7 @@ describe('an object is locked by its class', () => {
     getTombstoneKey('validator-1', 7),
     getReceiptKey(run, 'participant', 'end'),
     getDrillKey('validator-1', 1),
-  ])('%s gets the Object Lock period of a record', (key) =>
+  ])('the file %s gets the Object Lock period for metadata', (key) =>
     expect(getLockDays(key, DEFAULT_LOCK)).toBe(DEFAULT_LOCK.recordDays),
   );
 
@@ -37,7 +37,7 @@ describe('an object is locked by its class', () => {
     },
   );
 
-  test('coordination objects, such as leases, get no Object Lock', () => {
+  test('coordination files, such as a running backup’s lock, get no S3 Object Lock', () => {
     expect(getLockDays(getLeaseKey(run.node, run.slot, 1), DEFAULT_LOCK)).toBeUndefined();
     const heartbeat = `${getAttemptPrefix(run.node, run.slot, run.fence)}tasks/participant/00000001.json`;
     expect(getLockDays(heartbeat, DEFAULT_LOCK)).toBeUndefined();

@@ -32,19 +32,19 @@ const spec = {
 describe('a member of a network in GovCloud', () => {
   const access = { ...spec, bucket: 'bank-a', partition: 'aws-us-gov' };
 
-  test('a member in GovCloud gets policies without an ARN of another partition', () => {
+  test('a consortium member in GovCloud gets policies with no ARN of another AWS partition', () => {
     const place = { account: '111111111111', region: 'us-gov-west-1' };
     const text = JSON.stringify([buildMemberBucketPolicy(access), buildMemberKeyPolicy(access, place)]);
     expect(new Set(text.match(/arn:[a-z-]+/g))).toEqual(new Set(['arn:aws-us-gov']));
   });
 
-  test('a member in GovCloud may register buckets only there', () => {
+  test('a consortium member in GovCloud may register buckets only in GovCloud', () => {
     const claim = { bucket: 'bank-a', account: '111111111111', partition: 'aws-us-gov' };
     expect(validateSubmittedBucket({ ...claim, region: 'us-gov-east-1' })).toEqual([]);
     expect(validateSubmittedBucket({ ...claim, region: 'us-east-1' })).toMatchObject([{ name: 'OUT_OF_REACH' }]);
   });
 });
 
-test('a template for CloudFormation works in each partition', () => {
+test('a CloudFormation template works in every AWS partition', () => {
   expect(JSON.stringify(buildMemberCloudFormation({ ...spec, key: 'new' }))).not.toContain('arn:aws:');
 });

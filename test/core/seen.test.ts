@@ -34,12 +34,12 @@ describe('a member’s repeated verification', () => {
   const before = seen(trail(seals(5)), trail(seals(2), 'toy-1', 'sets'));
   const sets = trail(seals(2), 'toy-1', 'sets');
 
-  test('a repeated verify passes a history that is unchanged or has grown', () => {
+  test('a repeated verify passes a backup history that is unchanged or has grown', () => {
     for (const now of [5, 6, 500])
       expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
   });
 
-  test('a repeated verify detects a history that has become shorter, or has disappeared', () => {
+  test('a repeated verify detects a backup history that has become shorter, or has disappeared', () => {
     const shorter = verifyNoRollbackOrFork(before, 'acme', [trail(seals(4)), sets]);
     expect(shorter).toMatchObject([{ level: 'violation', code: 'HISTORY_ROLLED_BACK' }]);
     expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it ends with 4`);
@@ -50,19 +50,19 @@ describe('a member’s repeated verification', () => {
     ]);
   });
 
-  test('a repeated verify finds a replaced manifest, even if the history is now longer', () => {
+  test('a repeated verify detects a replaced manifest, even if more backups were added since', () => {
     const [finding, more] = verifyNoRollbackOrFork(before, 'acme', [trail(seals(9, { turn: 4 })), sets]);
     expect([finding?.code, more]).toEqual(['HISTORY_FORKED', undefined]);
     expect(finding?.text).toContain(`manifest 4 of consortium is ${digest(4, 2)} here, but ${digest(4, 1)} when`);
   });
 
-  test('a repeated verify does not mistake another network or kind of node for the one seen before', () => {
+  test('a repeated verify detects that the vault now holds another network, or another kind of node', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'beta', [trail(seals(5)), sets]))).toEqual(['NETWORK_CHANGED']);
     const otherKind = [trail(seals(5)), trail(seals(2), 'toy-1')];
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('state saved by a later verify run is accepted, unless its history differs', () => {
+  test('verify accepts a state file that a later run saved, unless their backup histories conflict', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
@@ -91,7 +91,7 @@ describe('the state that a verification saves', () => {
 describe('comparing two members’ saved states', () => {
   const compare = (theirs: SeenLog[], ours: SeenLog[]) => compareManifestLogs('there', theirs, ours);
 
-  test('comparing members reports nothing if they are equal, and otherwise names the one that is behind', () => {
+  test('comparing two consortium members’ backups names the one that is behind, if any', () => {
     expect(compare([trail(seals(5))], [trail(seals(5))])).toEqual([]);
     expect(compare([trail(seals(3))], [trail(seals(5))])).toMatchObject([{ level: 'note', code: 'HISTORY_LAGS' }]);
     expect(compare([trail(seals(5))], [trail(seals(3))])[0]?.text).toContain('this vault is behind');
@@ -99,7 +99,7 @@ describe('comparing two members’ saved states', () => {
     expect(compare([trail(seals(3))], [])).toMatchObject([{ level: 'note', code: 'HISTORY_LAGS' }]);
   });
 
-  test('members with different histories find the first manifest that differs', () => {
+  test('comparing two consortium members’ diverged backups finds the first manifest that differs', () => {
     for (const [there, here] of [
       [5, 5],
       [4, 9],
@@ -113,14 +113,14 @@ describe('comparing two members’ saved states', () => {
     }
   });
 
-  test('the comparison is unknown if two members’ saved ranges do not overlap', () => {
+  test('comparing two consortium members’ backups is inconclusive if their saved ranges do not overlap', () => {
     const far = trail(seals(300, { from: 201 }));
     const doubt = [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH' }];
     expect(compare([far], [trail(seals(200))])).toMatchObject(doubt);
     expect(compare([far], [trail(seals(201))])).toMatchObject([{ code: 'HISTORY_LAGS' }]);
   });
 
-  test('comparing two members’ saved states ignores database backups, which members do not receive', () => {
+  test('comparing two consortium members’ backups ignores database dumps, which they do not receive', () => {
     expect(compare([trail(seals(2), 'toy-1', 'sets')], [trail(seals(2, { turn: 1 }), 'toy-1', 'sets')])).toEqual([]);
   });
 });

@@ -93,7 +93,7 @@ describe('an alarm on AWS', () => {
     }
   });
 
-  test('a node has few alarms, since each is a stack resource', () => {
+  test('a node has few CloudWatch alarms, since each is a CloudFormation resource', () => {
     expect(countNodeAlarms({ components: ['identities', 'validator-app', 'participant'] })).toBe(9);
   });
 });

@@ -16,7 +16,7 @@ const linesOf = (chains: readonly ChainLoad[], secondRegion = false) =>
     prices,
   );
 
-test('a chain run calls one step per file, and only the first step if nothing is due', () => {
+test('a chain backup runs one workflow step per file, and exits early if nothing is due', () => {
   const calls = (isDue: boolean, files: number) =>
     listChainRunStates(definition, isDue, files).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
   const [claim, agree, plan, seal] = ['claimChainSlot', 'agreeEnd', 'planRanges', 'sealChain'].map((n) => `\${${n}}`);

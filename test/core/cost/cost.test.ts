@@ -94,7 +94,7 @@ describe('the cost estimate’s request counts', () => {
     [1, 1],
     [1, 3],
     [4, 2],
-  ])('the estimated calls match a real run: %i more components, %i polls', async (extra, polls) => {
+  ])('the cost estimate’s call counts match a real backup: %i more components, %i polls', async (extra, polls) => {
     const { steps, shape } = await counted(extra, polls);
     // One machine promotes nothing, and asks nothing of the vault for it; the step is called all the same.
     expect(callsByStep(shape)).toEqual(Object.fromEntries(steps));
@@ -124,7 +124,7 @@ describe('the monthly cost estimate', () => {
     expect(costOf({ ...validator, drillDays: 15 })?.dollars).toBeCloseTo(2 * (monthly?.dollars ?? 0), 6);
   });
 
-  test('six runs a day of three databases cost less than a dollar to orchestrate', () => {
+  test('six daily backups of three databases cost less than a dollar to orchestrate', () => {
     const three = { ...validator, waves: [1, 1, 1], snapshotGibibytes: [20, 20, 50], hasSecrets: false };
     const { orchestration, lines } = estimateMonthlyCost({ backup: definition }, load(three), prices);
     expect(orchestration).toBeLessThan(1);
@@ -134,7 +134,7 @@ describe('the monthly cost estimate', () => {
     expect(lines[0]).toMatchObject({ what: 'Step Functions', dollars: (transitions / 1000) * 0.025 });
   });
 
-  test('the total cost is the sum of its explained lines, and the run cost doubles with the runs', () => {
+  test('the estimated total is the sum of its lines, and doubling the backups doubles the workflow cost', () => {
     const once = estimateMonthlyCost({ backup: definition }, load(validator), prices);
     const twice = estimateMonthlyCost({ backup: definition }, load({ ...validator, everySeconds: 2 * 3600 }), prices);
     expect(once.total).toBeCloseTo(once.lines.reduce((total, { dollars }) => total + dollars, 0));
@@ -151,7 +151,7 @@ describe('the monthly cost estimate', () => {
     expect(dollars(11)).toBeCloseTo(70 * 1.5 * prices.rdsSnapshotPerGibibyteMonth);
   });
 
-  test('Aurora backups have their own price', () => {
+  test('the cost estimate prices Aurora backups at their own rate', () => {
     const aurora = { ...validator, setsKept: 1, auroraGibibytes: [50] };
     const found = estimateMonthlyCost({ backup: definition }, load(aurora), prices).lines.find(
       ({ what }) => what === 'RDS snapshots',
@@ -199,7 +199,7 @@ describe('prices', () => {
   });
 });
 
-test('the cost of re-reading covers new and kept backups of both vaults, up to its budget', () => {
+test('the cost estimate includes downloading backups for integrity checks, up to the daily byte limit', () => {
   const node = { ...validator, onAws: false, storedBytes: 1e9 };
   const price = (bytesPerDay: number) => {
     const readBack = { bytesPerDay, vaults: 2 };

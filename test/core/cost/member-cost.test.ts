@@ -79,7 +79,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
     [3, 3, 1],
     [1, 1, 10],
   ])(
-    'the estimated requests are within two of a real delivery: %i manifests of %i files, %i before',
+    'S3 request estimates are within two of a real upload: %i manifests of %i files, %i before',
     async (manifests, files, before) => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);
@@ -94,14 +94,14 @@ describe('the request counts of a delivery’s cost estimate', () => {
     },
   );
 
-  test('the estimate matches a delivery to a member that takes no chain files', async () => {
+  test('the cost estimate matches a real upload to a consortium member that takes no chain files', async () => {
     const { turn } = await counted(3, 5, 1, false);
     const expected = countDeliveryVaultRequests({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
     expect(Math.abs(turn.reads - expected.reads)).toBeLessThanOrEqual(2);
     expect(Math.abs(turn.writes - expected.writes)).toBeLessThanOrEqual(2);
   });
 
-  test('the estimated number of state transitions matches the state machine', () => {
+  test('the estimated Step Functions transitions for uploads to consortium members match the state machine', () => {
     const { States, StartAt } = loadBuiltWorkflow('member-delivery') as {
       States: Record<string, object>;
       StartAt: string;
@@ -115,7 +115,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
 });
 
 describe('the cost of a member', () => {
-  test('delivering 10,000 files of 60 MB costs the operator cents, and the member pays for puts and storage', () => {
+  test('sending 10,000 files of 60 MB costs the operator cents; the recipient pays for puts and storage', () => {
     const { sums, lines } = cost();
     expect(sums.network.backfill).toBeLessThan(0.2);
     expect(sums.network.month).toBeLessThan(0.2);
@@ -131,14 +131,14 @@ describe('the cost of a member', () => {
     );
   });
 
-  test('a member in another Region costs the operator the transfer, initially and monthly', () => {
+  test('the operator pays the transfer to a consortium member in another Region, initially and monthly', () => {
     expect(lineOf('Transfer')).toBeUndefined();
     const line = lineOf('Transfer', { elsewhere: true });
     expect(line).toMatchObject({ payer: 'network', backfill: 600 * 0.02 });
     expect(line?.month).toBeCloseTo(7.2 * 0.02);
   });
 
-  test('a member pays for read-backs, their cross-Region transfer and its own key', () => {
+  test('a consortium member pays for integrity checks of its bucket, their transfer and its KMS key', () => {
     const weeks = 30 / 7;
     expect(lineOf('Reading back', { reads: true })?.month).toBeCloseTo(weeks * 50 * prices.s3Per1000Reads);
     const far = lineOf('Reading back', { reads: true, elsewhere: true })?.month ?? 0;
@@ -148,7 +148,7 @@ describe('the cost of a member', () => {
     expect(months({ reads: true }) - months({})).toBeCloseTo(30 * 3 * 0.000_025);
   });
 
-  test('local delivery costs no Step Functions, Lambda or hourly check on AWS', () => {
+  test('uploading to consortium members from a local machine costs no Step Functions or Lambda fees', () => {
     expect(cost({ onAws: false }).lines.map(({ what }) => what)).toEqual([
       'Requests to the vault',
       'Signatures',

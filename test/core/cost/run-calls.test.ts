@@ -19,14 +19,14 @@ function eventsOf(definition: AllowedMachine, items: number, course: RunScenario
 }
 
 describe('the transitions of a backup', () => {
-  test('state transitions match the definition: 8 per run, 1 per stage, 4 per component and 3 per wait', () => {
+  test('a backup takes 8 state transitions, plus 1 per stage, 4 per component and 3 per wait', () => {
     const outside = transitions([], 1);
     expect(transitions([1], 1) - outside).toBe(1 + 4);
     expect(transitions([1], 5) - transitions([1], 1)).toBe(4 * 3);
     expect(outside).toBe(8);
   });
 
-  test('state transitions grow linearly with the components', () => {
+  test('a backup’s Step Functions transitions grow linearly with its number of databases', () => {
     const each = (components: number) => transitions([components + 1], 10) - transitions([components], 10);
     expect([1, 2, 4, 8, 16, 31].map(each)).toEqual(Array.from({ length: 6 }, () => each(1)));
   });
@@ -35,7 +35,7 @@ describe('the transitions of a backup', () => {
     ['32 components whose snapshots take an hour', 32, 1, 10_000],
     ['5 components whose snapshots take 4 hours', 5, 4, 10_000],
     ['32 components whose snapshots take 4 hours, the most of both: what Step Functions allows', 32, 4, 25_000],
-  ])('state transitions stay below an execution’s limit: %s', (_, components, hours, limit) => {
+  ])('a backup stays below the Step Functions limit for one execution: %s', (_, components, hours, limit) => {
     const polls = countPolls(hours * 3600);
     const events = eventsOf(backup, 1 + components, {
       countItems: (map) => (map === 'ForEachStage' ? 1 : components),

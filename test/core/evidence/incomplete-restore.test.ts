@@ -6,7 +6,7 @@ import { DumpDamaged, RestoreIncomplete } from '../../../src/io/postgres/errors.
 test.each([
   [new RestoreIncomplete('FK CONSTRAINT public.box box_fkey'), 0],
   [new DumpDamaged('it is cut'), 1],
-])('a failed restore test rules out its backup only if rows are lost: %s', ({ name, message }, count) => {
+])('a failed restore test marks its backup unusable only if rows are lost: %s', ({ name, message }, count) => {
   const step = { name: 'restore app', milliseconds: 1, outcome: 'failed', text: `${name}: ${message}` } as const;
   const drill = { set: 'node-1/2', outcome: 'failed', steps: [step] } as DrillRecord;
   expect(toRestoreResults(drill)).toHaveLength(count);

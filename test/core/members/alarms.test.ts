@@ -18,11 +18,11 @@ const raised = (more: Partial<WatchedMember>, hour: number) =>
 const fault = (name: string) => ({ name, message: 'm', remedy: 'r' });
 
 describe('the alarms of a member', () => {
-  test('a member with the whole history has no alarm, however old the last delivery is', () => {
+  test('a consortium member that has every file raises no alarm, however old the last upload is', () => {
     expect(raised({}, 23)).toEqual([]);
   });
 
-  test('a member lags once its oldest missing file is six hours old', () => {
+  test('a consortium member counts as lagging once its oldest missing file is six hours old', () => {
     expect(raised({ behindSince: [null, at(5)] }, 11)).toEqual([]);
     expect(raised({ behindSince: [null, at(5)] }, 12)).toEqual(['MEMBER_LAGS']);
     expect(raised({ state: 'degraded', fault: fault('MemberUnavailable'), behindSince: [at(5)] }, 12)).toEqual([
@@ -30,7 +30,7 @@ describe('the alarms of a member', () => {
     ]);
   });
 
-  test('a member’s initial delivery counts as stalled after two hours without progress', () => {
+  test('the first upload to a consortium member counts as stalled after two hours without progress', () => {
     const behindSince = [at(0)];
     expect(raised({ behindSince, lastReceiptAt: null }, 4)).toEqual([]);
     expect(raised({ behindSince, lastReceiptAt: null }, 5)).toEqual(['BACKFILL_STALLED']);
@@ -39,14 +39,14 @@ describe('the alarms of a member', () => {
     expect(raised({ behindSince, lastReceiptAt: at(1) }, 5)).toEqual(['BACKFILL_STALLED']);
   });
 
-  test('a member that was suspended by a fault raises the suspension alarm and no other', () => {
+  test('a consortium member whose uploads a fault has suspended raises only the suspension alarm', () => {
     expect(raised({ state: 'suspended', fault: fault('TAMPERED'), behindSince: [at(5)] }, 23)).toEqual([
       'MEMBER_SUSPENDED',
     ]);
     expect(raised({ state: 'suspended', fault: fault('SUSPENDED'), behindSince: [at(5)] }, 23)).toEqual([]);
   });
 
-  test('a member that receives no backups has no alarm', () => {
+  test('a consortium member that receives no backups raises no alarm', () => {
     expect(raised({ environmentBackupTarget: false, targetSince: null, behindSince: [at(0)] }, 23)).toEqual([]);
   });
 });

@@ -7,6 +7,6 @@ test.each([
   ['eusc-de-east-1', true],
   ['frankfurt', false],
   ['eu-central-1.example.com', false],
-])('whether a member’s bucket in %s can be registered: %s', (region, isAccepted) => {
+])('whether a consortium member’s bucket in %s can be registered: %s', (region, isAccepted) => {
   expect(DestinationRequest.safeParse({ bucket: 'bank-a', region }).success).toBe(isAccepted);
 });

@@ -47,7 +47,7 @@ describe('validating a member’s bucket settings', () => {
     expect(names({ bucket: 'bank-an' })).toEqual(['NAME_LIES']);
   });
 
-  test('a member’s KMS key must be a full ARN in the same account and Region', () => {
+  test('a consortium member’s KMS key must be a full ARN in the same account and Region', () => {
     const arn = (account: string, region = 'eu-central-1', of = 'key/1234-abcd') => {
       return `arn:aws:kms:${region}:${account}:${of}`;
     };

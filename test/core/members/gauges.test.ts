@@ -17,20 +17,20 @@ const member = (id: string, minutes: number | undefined, more: Partial<MeasuredM
 const named = (...members: MeasuredMember[]) => measureLaggingMembers(members, now).map((each) => each.member);
 
 describe('members with their own metrics', () => {
-  test('members more than an hour behind get their own metrics, the furthest behind first', () => {
+  test('consortium members over an hour behind get their own metrics, the furthest behind first', () => {
     const off = member('off', 900, { environmentBackupTarget: false });
     expect(
       named(member('whole', undefined), member('late', 61), member('served', 60), off, member('worst', 90)),
     ).toEqual(['worst', 'late']);
   });
 
-  test('a member’s metrics report what is missing and what is delivered', () => {
+  test('a consortium member’s metrics report what it lacks and what it has received', () => {
     expect(measureLaggingMembers([member('late', 90)], now)).toEqual([
       { member: 'late', lagSeconds: 5400, lagBlocks: 7, files: 1, bytes: 2, percent: 50 },
     ]);
   });
 
-  test('the number of per-member metrics is limited, since each costs money', () => {
+  test('only a limited number of consortium members get their own metrics, since each costs money', () => {
     const all = Array.from({ length: 10_000 }, (_, n) => member(`m-${n}`, 100 + n));
     const found = named(...all);
     expect([found.length, found[0]]).toEqual([MAX_MEASURED_MEMBERS, 'm-9999']);

@@ -28,11 +28,11 @@ const registered: MemberAction[] = [
 ];
 
 describe('the life of a member', () => {
-  test('a member receives backups after a registration and a clean check', () => {
+  test('a consortium member receives backups once its bucket is registered and passes a check', () => {
     expect(after(...registered)).toMatchObject({ state: 'active', since: 1, wasSound: true });
   });
 
-  test('adding chains to a member starts delivering their history, and removing chains does not', () => {
+  test('subscribing a consortium member to more chains starts sending their history; unsubscribing does not', () => {
     const later = new Date('2026-11-02T00:00:00Z');
     const some = after(...registered, { what: 'set', chains: ['a', 'b'] });
     const since = (chains: string[] | null) => applyMemberAction(some, { what: 'set', chains }, 9, later).targetSince;
@@ -40,7 +40,7 @@ describe('the life of a member', () => {
     expect([since(['a', 'c']), since(null)]).toEqual([later.toISOString(), later.toISOString()]);
   });
 
-  test('a destination that refused a delivery must be checked again before it resumes', () => {
+  test('uploads to a bucket that denied access resume only after it passes a new check', () => {
     const refused = [...registered, { what: 'suspend', fault: fault('ACCESS_DENIED') } as const];
     expect(after(...refused)).toMatchObject({ state: 'suspended', checkAsked: at });
     expect(() => after(...refused, { what: 'resume' })).toThrow('cannot resume');
@@ -49,7 +49,7 @@ describe('the life of a member', () => {
     expect(after(...refused, sound, { what: 'resume' })).toMatchObject({ state: 'active', fault: null });
   });
 
-  test('a bucket found empty stays marked so until it is registered again', () => {
+  test('uploads to a consortium member’s emptied bucket stay suspended until it is registered again', () => {
     const emptied: MemberAction = { what: 'check', report: { at, faults: [fault(EMPTIED)] } };
     const found = [...registered, emptied];
     expect(after(...found)).toMatchObject({ state: 'suspended', fault: { name: EMPTIED } });
@@ -61,7 +61,7 @@ describe('the life of a member', () => {
     expect(after(...found, register, sound)).toMatchObject({ state: 'checked', since: 5, check: { faults: [] } });
   });
 
-  test('a later delivery fault does not override the operator’s decision about a member', () => {
+  test('a failed upload does not override the operator’s manual suspension of a consortium member', () => {
     const byHand = [...registered, { what: 'suspend', fault: fault(MANUAL_SUSPENSION_FAULT) } as const];
     expect(after(...byHand, { what: 'suspend', fault: fault('ACCESS_DENIED') })).toMatchObject({
       state: 'suspended',

@@ -44,7 +44,7 @@ describe('a failover', () => {
     ]);
   });
 
-  test('a failover is undecided while a promotion would still replay something, even if the positions match now', () => {
+  test('a failover’s safety is unknown while a standby has unreplayed WAL, even if positions match now', () => {
     const { forks, open } = assessFailover(
       [participant(5, { unreplayed: 80n, isPaused: true }), sequencer(5)],
       canton.laws,
@@ -53,14 +53,14 @@ describe('a failover', () => {
     expect(open).toMatchObject([{ id: 'n/participant', remedy: expect.stringContaining('pg_wal_replay_resume') }]);
   });
 
-  test('a failover is undecided if a position cannot be read', () => {
+  test('a failover’s safety is unknown if a standby’s ledger position cannot be read', () => {
     const unread = { ...participant(5), reading: { status: 'unknown' as const, reason: 'no table' } };
     expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([
       { text: expect.stringMatching(/no table/) },
     ]);
   });
 
-  test('a failover promotes each source before the nodes that read from it', () => {
+  test('a failover promotes each upstream database before those that read from it', () => {
     expect(sortSourcesFirst([participant(5), sequencer(5)], canton.laws).map(({ role }) => role)).toEqual([
       'sequencer',
       'participant',

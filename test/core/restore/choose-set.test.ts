@@ -40,14 +40,14 @@ describe('choosing a backup automatically', () => {
     ]);
   });
 
-  test('a damaged backup gets no verdict on its age or order', () => {
+  test('a restore skips a damaged backup, and gives only the damage as the reason', () => {
     const damaged = set(2, 0, { sealedAt: 'never', verdict: 'violated', damage: 'damaged: the signature is wrong' });
     const choice = choose([set(1, 1), damaged]);
     expect(choice).toMatchObject({ ok: true, chosen: { seq: 1 } });
     expect(choice.passedOver).toEqual([{ id: 'validator-1/2', why: ['damaged: the signature is wrong'] }]);
   });
 
-  test('a backup after the requested time is skipped, and one at exactly that time is not', () => {
+  test('a restore skips a backup after the requested time, but not one at exactly that time', () => {
     const to = new Date(daysAgo(2));
     expect(choose([set(1, 3), set(2, 2), set(3, 1)], { to })).toMatchObject({ ok: true, chosen: { seq: 2 } });
   });
@@ -60,11 +60,11 @@ describe('choosing a backup automatically', () => {
     expect(choose([set(1, 30)])).toMatchObject({ ok: true });
   });
 
-  test('risks can be accepted only for a backup that was chosen by name', () => {
+  test('a restore accepts a risky backup only if the user names that backup', () => {
     expect(choose([set(1, 1, { verdict: 'unknown' })], { accept: ['unproven'] })).toMatchObject({ ok: false });
   });
 
-  test('no backup is chosen from an empty vault', () => {
+  test('a restore finds no backup in an empty vault', () => {
     expect(choose([])).toEqual({
       ok: false,
       hazards: [{ hazard: 'absent', why: 'there is no backup' }],

@@ -59,7 +59,7 @@ describe('choosing backups after a loss', () => {
     expect(decided.decisions.flatMap(({ rejected }) => rejected)).toEqual([]);
   });
 
-  test('a lost sequencer rolls back only the members that are ahead of its newest backup', () => {
+  test('restoring a lost sequencer rolls back only the nodes that are ahead of its newest backup', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('bank/participant', participantSets, { 'sequenced-ts': 25.5, 'ledger-end': 250 }),
@@ -89,7 +89,7 @@ describe('choosing backups after a loss', () => {
 });
 
 describe('when no consistent choice exists', () => {
-  test('if other operators’ members are ahead, they are listed for repair, and our nodes still get restore points', () => {
+  test('a restore plan lists other operators’ nodes that are ahead for repair, and still restores ours', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('sync/mediator', [{ 'sequenced-ts': 9 }], { 'sequenced-ts': 29 }),
@@ -104,7 +104,7 @@ describe('when no consistent choice exists', () => {
     expect(reasons(decided, 'theirs/participant')).toEqual(['it is 9.000000 s ahead of sync/sequencer of sync/2']);
   });
 
-  test('a source without a usable backup is listed for repair, and the nodes that read from it are not rolled back', () => {
+  test('a restore plan lists an upstream node without a usable backup for repair, and spares its readers', () => {
     const { states, ...sequencer } = part('sync/sequencer', sequencerSets);
     const damaged = { ...sequencer, states: states.map((each) => ({ ...each, against: 'it is damaged' })) };
     const decided = choose([damaged, part('bank/participant', participantSets, { 'sequenced-ts': 29 })]);
@@ -178,7 +178,7 @@ describe('the sequencer was restored from its first backup, and that was undone'
   // Captured before the restore, while it was in place, and after it was undone.
   const bank = part('bank/participant', [{ 'sequenced-ts': 9 }, { 'sequenced-ts': 11 }, { 'sequenced-ts': 49 }]);
 
-  test('events read between a sequencer’s restore and its undo are inconsistent with that sequencer', () => {
+  test('a restore skips a backup with events from a sequencer restore that was later undone', () => {
     const { states, ...rest } = bank;
     const [newest, ...older] = states;
     expect(choices(choose([sequencer, bank]))).toMatchObject({ 'bank/participant': 'bank/3' });
@@ -204,7 +204,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(choices(decided)).toEqual({ 'sync/sequencer': 'stay', 'bank/participant': 'bank/2' });
   });
 
-  test('a backup from before a sequencer’s restore is inconsistent, unless it is as old as the restored state', () => {
+  test('a participant’s backup from before a sequencer’s restore must be no newer than the restored state', () => {
     const bank = unread(part('bank/participant', participantSets));
     const sequencer = unread(part('sync/sequencer', [{ position: 10 }], { position: 50 }));
     const after = (restore: EarlierRestore) => choices(choose([{ ...sequencer, restored: [restore] }, bank]));
@@ -225,7 +225,7 @@ describe('snapshots have no positions, so their time decides', () => {
   });
 });
 
-test('a component with an unreadable position counts as inconsistent with anything restored', () => {
+test('a database whose ledger position is unreadable counts as inconsistent with any restored one', () => {
   const { states, ...participant } = part('bank/participant', participantSets, { 'sequenced-ts': 1 });
   const [, ...sets] = states;
   const unread: State = { at: NOW, choice: { kind: 'stay' }, reading: { status: 'unknown', reason: 'no such table' } };
@@ -311,7 +311,7 @@ describe('after an upgrade of the synchronizer', () => {
     ]);
   });
 
-  test('a lost participant can be restored from before the upgrade only while the old sequencer runs', () => {
+  test('a participant’s backup from before a synchronizer upgrade is usable only while the old sequencer runs', () => {
     const members = [
       upgraded('sync/sequencer', true, { [NEW]: 50 }, { [OLD]: 20 }),
       upgraded('bank/participant', false, { [OLD]: 18 }),
@@ -322,7 +322,7 @@ describe('after an upgrade of the synchronizer', () => {
     expect(choose([...members, upgraded('before/sequencer', true, { [OLD]: 17 })])).toMatchObject({ fits: false });
   });
 
-  test('a synchronizer upgrade does not affect a member of another synchronizer', () => {
+  test('a synchronizer upgrade does not affect restoring a node on another synchronizer', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { 'other::1220::35-1': 40 }),
@@ -331,7 +331,7 @@ describe('after an upgrade of the synchronizer', () => {
   });
 });
 
-test('an unreadable component is reported, unless its source is restored without a position', () => {
+test('a restore plan reports an unreadable database only if it needs its ledger position', () => {
   const unread = (id: string, sets: readonly Record<string, number>[]): Part => {
     const { states, ...rest } = part(id, sets);
     return { ...rest, states: [{ choice: { kind: 'stay' }, at: NOW, against: 'it cannot be read' }, ...states] };

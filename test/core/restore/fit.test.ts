@@ -44,13 +44,13 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
   });
   const sets = [snapshot('after', 600), snapshot('between', 400), snapshot('lost', 200), snapshot('before', 90)];
 
-  test('after a sequencer’s rollback, a member’s new snapshots are invalid until it is rolled back too', () => {
+  test('after a sequencer’s rollback, a participant’s new snapshots are invalid until it is rolled back too', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }] });
     expect(listTroubles(reader, source)).toEqual({ after: 'fits', between: 'undone', lost: 'undone', before: 'fits' });
   });
 
   test.each(['between', 'lost'])(
-    'after a sequencer’s rollback, a member’s snapshots are inconsistent if it is restored from “%s”',
+    'after a sequencer’s rollback, restoring a participant from “%s” does not validate its snapshots',
     (set) => {
       expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
         after: 'unconfirmed',
@@ -58,12 +58,12 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     },
   );
 
-  test('a member’s snapshots do not become consistent again through a restore that was undone', () => {
+  test('a participant’s restore that was undone does not make its snapshots consistent with the sequencer', () => {
     const reader = participant(sets, { restored: [{ at: 450, set: 'before', undone: 500 }] });
     expect(listTroubles(reader, source)).toMatchObject({ after: 'unconfirmed' });
   });
 
-  test('a member’s snapshots are consistent if it was rolled back first, unless it needed a second rollback', () => {
+  test('a participant rolled back before its sequencer has usable snapshots, unless it was rolled back again', () => {
     const first = { at: 250, set: 'before' };
     expect(listTroubles(participant(sets, { restored: [first] }), source)).toMatchObject({
       after: 'fits',
@@ -73,7 +73,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     expect(listTroubles(twice, source)).toMatchObject({ after: 'fits', between: 'undone' });
   });
 
-  test('snapshots of a member that kept running are consistent only after a later check or confirmation', () => {
+  test('if a participant ran through its sequencer’s rollback, its snapshots need a check or confirmation', () => {
     const list = (more: Partial<Part>) => listTroubles(participant(sets.slice(0, 2), more), source);
     expect(list({})).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
     expect(list({ fitted: [250] })).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
@@ -81,12 +81,12 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     expect(list({ acceptsUnconfirmed: true })).toEqual({ after: 'fits', between: 'fits' });
   });
 
-  test('a member’s snapshots stay invalid despite a confirmation if it was rolled back later', () => {
+  test('a participant’s snapshots that a rollback invalidated stay unusable even if the user confirms them', () => {
     const reader = participant(sets, { restored: [{ at: 500, set: 'before' }], acceptsUnconfirmed: true });
     expect(listTroubles(reader, source)).toMatchObject({ between: 'undone' });
   });
 
-  test('after a sequencer’s rollback, a member’s dumps are judged by their newest event', () => {
+  test('after a sequencer’s rollback, the newest event in a participant’s dump decides whether it is usable', () => {
     const dump = (set: string, event: number): State => ({
       ...snapshot(set, 400),
       reading: readingAt('sequenced-ts', event),

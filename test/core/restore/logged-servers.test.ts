@@ -14,7 +14,7 @@ const PAIRS = [
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
 describe('servers restored from their logs', () => {
-  test('each server gets one restore time, and a sequencer’s is later than that of the nodes that read from it', () => {
+  test('a point-in-time restore gives each server one target time, the sequencer’s later than its readers’', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([
       ['app', 0],
@@ -29,7 +29,7 @@ describe('servers restored from their logs', () => {
     ]);
   });
 
-  test('servers restored from logs are always put in order, or refused if two read from each other', () => {
+  test('a point-in-time restore orders servers by dependency, and refuses two that read from each other', () => {
     const random = createSeededRandom(5);
     let refused = 0;
     for (let round = 0; round < 500; round += 1) {
@@ -65,7 +65,7 @@ describe('servers restored from their logs', () => {
     ]);
   });
 
-  test('servers restored from logs get a new data folder, and archive nothing before the positions are compared', () => {
+  test('a point-in-time restore uses a new data folder, and archives no WAL before checking consistency', () => {
     const server = {
       stanza: 'main',
       data: '/var/lib/postgresql/15/main/',

@@ -27,7 +27,7 @@ test.each([
   }
 });
 
-test('the wait after a restore ends once ledger time passes the stop time plus the tolerance', () => {
+test('the wait after a restore ends once ledger time passes the old node’s stop time plus a margin', () => {
   const reached = ['1060000000', '1060000001'].map((value) => ({ source: 'sync', value }));
   expect(computeCatchUpProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([
     false,

@@ -101,7 +101,7 @@ describe('a restore plan', () => {
     expect(() => buildRestorePlan({ ...input, manifest: shared, only: 'validator-app' })).toThrow(VolumeShared);
   });
 
-  test('a plan is refused if a component has no destination', () => {
+  test('a restore plan is refused if a database has no restore target', () => {
     expect(() => buildRestorePlan({ ...input, targets: { identities: { how: '' } } })).toThrow(NoTarget);
     expect(() => buildRestorePlan({ ...input, only: 'mediator' })).toThrow('the backup has no mediator');
   });

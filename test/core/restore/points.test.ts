@@ -20,13 +20,13 @@ const logged = (id: string, role: string, from: number, to: number): ComponentLo
 });
 
 describe('choosing points in time to restore to', () => {
-  test('a source’s restore point is later than those of the nodes that read from it', () => {
+  test('an upstream database is restored to a later time than those that read from it', () => {
     const delayOf = createRestorePointOffsetLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
   });
 
-  test('restore points are the latest that all logs allow, or the requested ones if all logs cover them', () => {
+  test('a point-in-time restore can target the latest or any other time that all transaction logs cover', () => {
     const all = [logged('a', 'app', 0, 1000), logged('s', 'sequencer', 500, 1000)];
     const at = (time: number | 'latest') =>
       [
@@ -40,7 +40,7 @@ describe('choosing points in time to restore to', () => {
     }
   });
 
-  test('there are no restore points if two logs have no time in common', () => {
+  test('a point-in-time restore is impossible if two transaction logs have no time in common', () => {
     const apart = [logged('a', 'app', 0, 100), logged('s', 'sequencer', 500, 1000)];
     const remedy = 'Restore backups, without --at.';
     expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(
@@ -48,7 +48,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('restore points never fall into a gap in a log', () => {
+  test('a point-in-time restore never targets a gap in a transaction log', () => {
     const withSpans = (id: string, role: string, ...spans: (readonly [number, number])[]): ComponentLogWindow => {
       const log = logged(id, role, spans[0]?.[0] ?? 0, spans.at(-1)?.[1] ?? 0);
       const seconds = spans.map(([from, to]) => ({ from: from * 1000, to: to * 1000 }));
@@ -71,7 +71,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('restore points need a correct clock', () => {
+  test('planning a point-in-time restore needs a correct clock', () => {
     const window = { from: 0, to: 0, now: 3_600_000 };
     assertClockMatchesRds(3_590_000, window);
     expect(() => assertClockMatchesRds(0, window)).toThrow(
@@ -79,7 +79,7 @@ describe('choosing points in time to restore to', () => {
     );
   });
 
-  test('restore points need the measured clocks of sources and readers to agree', () => {
+  test('planning a point-in-time restore needs the database servers’ clocks to agree', () => {
     const clocks = (source: number, most = source) =>
       new Map([
         ['participant', { least: 0, most: 100 }],

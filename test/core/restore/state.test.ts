@@ -76,11 +76,11 @@ describe('leftovers of another restore of the same backup', () => {
       { 'db_n-1': 'my notes' },
       { next: 'restore', beside: 'free', names: { ...names, beside: 'db_n-1.2' } },
     ],
-  ])('a leftover database does not block a plan if it %s', (_, comments, state) => {
+  ])('a leftover database does not block a restore if it %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 
-  test('leftover databases block a plan only when no free name remains', () => {
+  test('leftover databases block a restore only when no free database name remains', () => {
     const all = Array.from({ length: 20 }, (_, n) => [`db_before_n-1${n === 0 ? '' : `.${n + 1}`}`, null]);
     expect(stateOf(Object.fromEntries(all))).toMatchObject({ next: 'stop', taken: 'db_before_n-1' });
   });
@@ -88,7 +88,7 @@ describe('leftovers of another restore of the same backup', () => {
 
 describe('restore markers written by an older version, without a plan id', () => {
   const old = (state: RestoreMark['state'], more = {}) => mark(state, more);
-  test('restore markers without a plan id belong to the plan made before them, not to a new one', () => {
+  test('a new restore does not claim databases that an earlier restore marked without a plan id', () => {
     const comments = { db: old('in-place'), 'db_before_n-1': null };
     expect(stateOf(comments, unnamed)).toMatchObject({ next: 'nothing', old: true, names });
     expect(stateOf(comments)).toMatchObject({ next: 'restore', names: { keptAs: 'db_before_n-1.2' } });

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { buildKubernetesVolumeRestoreCommands } from '../../../src/core/restore/volumes.ts';
 
-test('a volume’s old claim is deleted only after its successor and the snapshot were seen', () => {
+test('a Kubernetes restore deletes the old volume claim only after checking the new claim and the snapshot', () => {
   const volume = { namespace: 'canton', claim: 'pg-data', snapshot: 'snapshot-1', components: ['participant'] };
   const steps = buildKubernetesVolumeRestoreCommands({
     ...volume,

@@ -4,7 +4,7 @@ import { buildKeyNotes, listSetKmsKeys } from '../../../src/core/rotation/node-k
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 
-test('keys that a node got after its backup are reported as missing, except in components that were not read', () => {
+test('keys that a node got after its backup are reported as missing, except in databases that were not read', () => {
   const now = new Map([
     ['participant', keys('1220aa', '1220bb')],
     ['mediator', keys('1220cc')],

@@ -38,7 +38,7 @@ test('a node with fewer packages and keys than its backup, as after a restore, r
   expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
 });
 
-test('a key change is reported as lost only if the synchronizer knows a newer one than the node', () => {
+test('a key rotation is reported as lost only if the synchronizer knows a newer key than the node', () => {
   const describe = (keySerial: number) => describeForgottenKeyChanges('bank', { keySerial, confirmedKeySerial: 3 });
   expect(describe(2)?.what).toMatch(/^bank has forgotten 1 key change,/);
   expect([describe(3), describe(4)]).toEqual([undefined, undefined]);

@@ -39,7 +39,7 @@ describe('cleanup of failed runs’ files', () => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });
 
-  test('cleanup never deletes files that a manifest cites, a running backup owns, or no lease covers', () => {
+  test('cleanup never deletes files of a finished backup, a running backup, or an unknown run', () => {
     const anyLease = fc.option(
       fc
         .tuple(

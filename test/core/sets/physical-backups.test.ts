@@ -50,7 +50,7 @@ describe('the order of physical backups', () => {
     expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
   });
 
-  test('two components cannot share a server if one on another server is ordered between them', () => {
+  test('two databases cannot share a server if one elsewhere must be backed up between them', () => {
     const roles = { a: {}, b: {}, c: {} };
     const plan = sortIntoWaves(
       Object.keys(roles).map((role) => ({ component: role, role })),

@@ -40,17 +40,17 @@ const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second])
   evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('comparing the databases’ ledger positions', () => {
-  test('equal ledger positions satisfy the ordering rule', () => {
+  test('a node at the same ledger position as its upstream node counts as consistent', () => {
     expect(judged([reader(5n), source(5n)])).toMatchObject({ status: 'proven', comparisons: [{ difference: '0' }] });
   });
 
-  test('a node that is one event ahead of its source is a violation that names both, their values and the gap', () => {
+  test('a node one event ahead of its upstream node is reported with both positions and the gap', () => {
     const violations = ['reader (read 9007199254740993) is 1 ahead of source (written 9007199254740992): it forks'];
     const verdict = judged([reader(2n ** 53n + 1n), source(2n ** 53n)]);
     expect(verdict).toMatchObject({ status: 'violated', violations, comparisons: [{ difference: '1' }] });
   });
 
-  test('times are shown to the microsecond where that matters', () => {
+  test('consistency errors show times to the microsecond where that matters', () => {
     const at = { unit: 'microseconds', scope: 'sync::35-0' } as const;
     expect(judged([reader(1795245965459317n, at), source(1795245959889441n, at)])).toHaveProperty('violations', [
       'reader (read 1795245965459317, 2026-11-21T07:26:05.459317Z) is 5.569876 s ahead of source ' +
@@ -58,7 +58,7 @@ describe('comparing the databases’ ledger positions', () => {
     ]);
   });
 
-  test('ledger positions are compared for every pair of components that have the same scope', () => {
+  test('ledger positions are compared for every pair of databases that follow the same event stream', () => {
     const verdict = judged([
       reader(1n, { scope: 'x' }, 'reader-1'),
       reader(4n, { scope: 'y' }, 'reader-2'),
@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('a source that one consistency rule covers need not be covered by the others', () => {
+  test('the consistency check passes if each upstream database is covered by at least one rule', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -103,7 +103,7 @@ describe('comparing the databases’ ledger positions', () => {
     });
   });
 
-  test('a single component, or one without consistency rules, needs no comparison of positions', () => {
+  test('a single database, or one without consistency rules, needs no comparison of ledger positions', () => {
     expect(judged([source(1n)]).status).toBe('proven');
     expect(judged([reader(1n), source(1n), { component: 'volume', role: 'volume' }]).status).toBe('proven');
   });
@@ -122,13 +122,13 @@ describe('comparing node identities', () => {
   const both = (a: ComponentReading, b: ComponentReading) =>
     evaluateInvariants({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
 
-  test('two components with different node identities are a violation that names both', () => {
+  test('the consistency check fails for two databases with different node identities, and names both', () => {
     const violations = ['keys belongs to PAR::a, but node to PAR::b'];
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::b'))).toMatchObject({ status: 'violated', violations });
     expect(both(named('keys', 'PAR::a'), named('node', 'PAR::a')).status).toBe('proven');
   });
 
-  test('a comparison is unknown if one side lacks the position', () => {
+  test('the consistency check is inconclusive if one database has no ledger position', () => {
     expect(both(named('keys', 'PAR::a'), named('node', null))).toMatchObject({
       status: 'unknown',
       reasons: ['node does not say which node it belongs to'],
@@ -151,7 +151,7 @@ describe('properties, for any positions', () => {
     .array(fc.oneof(side('reader', 'read'), side('auditor', 'read'), side('source', 'written')), { maxLength: 6 })
     .map((sides) => sides.map(({ role, counters }, i) => known(`${role}-${i}`, role, ...counters)));
 
-  test('the order is reported as violated exactly when some reader is ahead of its source', () => {
+  test('the consistency check fails exactly when a database is ahead of the one it reads from', () => {
     fc.assert(
       fc.property(readings, (given) => {
         const at = (role: string) => given.filter((each) => each.role === role).flatMap(countersOf);
@@ -225,16 +225,16 @@ describe('components that name their source', () => {
     });
   };
 
-  test('a component that names its source is compared only with it, and a source without readers is fine', () => {
+  test('a database that names its upstream is compared only with it, and an unused upstream is fine', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('a component that names no source is compared with all possible sources', () => {
+  test('a database that names no upstream is compared with every possible one', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('the consistency result is unknown if a component’s named source could not be read', () => {
+  test('the consistency check is inconclusive if a database’s named upstream could not be read', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

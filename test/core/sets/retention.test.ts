@@ -52,7 +52,7 @@ describe('retention', () => {
     expect(reasons(1)).toEqual(['no rule keeps it']);
   });
 
-  test('retention keeps the last copy of the identities for as long as newer backups lack them', () => {
+  test('retention keeps the last backup with a node’s identity keys while newer backups lack them', () => {
     const held = { identities: 'held' } as const;
     const sets = [sealed(1, 0, held), sealed(2, 6, held), sealed(3, 12, { identities: 'missing' })];
     const { kept, reasons } = decide(sets, { keepLast: 1 });

@@ -24,11 +24,11 @@ const placed = (role: string, source?: SourceIdentity, component = role): Captur
 const components = (...roles: string[]): CaptureComponent[] => roles.map((role) => placed(role));
 
 describe('ordering components into stages', () => {
-  test('components without an order between them are backed up in parallel, in config order', () => {
+  test('databases that do not depend on each other are backed up in parallel, in config order', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
-  test('the backup order holds across a role that has no component', () => {
+  test('databases keep their backup order even if the node lacks the one between them', () => {
     const plan = sortIntoWaves(
       components('sequencer', 'app'),
       ordering(['app', 'participant'], ['participant', 'sequencer']),
@@ -38,7 +38,7 @@ describe('ordering components into stages', () => {
     expect(plan.order).toEqual([['app', 'sequencer']]);
   });
 
-  test('a component’s backup waits for all components of the role before it', () => {
+  test('a database’s backup waits for all databases of the kind that must precede it', () => {
     const given = [placed('app', undefined, 'wallet'), placed('app', undefined, 'scan'), placed('participant')];
     const plan = sortIntoWaves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
     expect(plan.waves).toEqual([['wallet', 'scan'], ['participant']]);
@@ -54,19 +54,19 @@ describe('ordering components into stages', () => {
     expect(() => sortIntoWaves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
   });
 
-  test('a cycle in the backup order is refused even if no component has those roles', () => {
+  test('a cycle in the backup order is refused even if the node has none of those databases', () => {
     const order = ordering(['mediator', 'sequencer'], ['sequencer', 'mediator']);
     expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
 
-  test('an unknown role is reported, with the closest known one', () => {
+  test('an unknown database role in the config is reported, with the closest known one', () => {
     const misspelt = () => sortIntoWaves([placed('particpant')], ordering());
     expect(misspelt).toThrow(UnknownComponent);
     expect(misspelt).toThrow(expect.objectContaining({ remedy: 'Did you mean "participant"?' }));
     expect(() => sortIntoWaves([], ordering(['app', 'wallet']))).toThrow('the order names the role "wallet"');
   });
 
-  test('built-in object properties are not mistaken for roles', () => {
+  test('JavaScript’s built-in object properties are not mistaken for database roles', () => {
     expect(() => sortIntoWaves([placed('constructor')], ordering())).toThrow(UnknownComponent);
   });
 });
@@ -88,7 +88,7 @@ describe('components that share a database server', () => {
     }
   });
 
-  test('two ordered components on one instance share the snapshot of the earlier one', () => {
+  test('two dependent databases on one RDS instance share the snapshot of the earlier one', () => {
     const plan = sortIntoWaves([placed('participant', instance('prod')), placed('app', instance('prod'))], order);
     const instances = new Map(['app', 'participant'].map((name) => [name, 'prod']));
     expect(plan.waves).toEqual([['app'], ['participant']]);
@@ -101,14 +101,14 @@ describe('components that share a database server', () => {
     placed('sequencer', instance('prod')),
   ];
 
-  test('components on one instance are refused if another instance must be backed up between them', () => {
+  test('two databases on one instance are refused if another instance must be backed up between them', () => {
     expect(() => sortIntoWaves(between, order)).toThrow(SharedSource);
     expect(() => sortIntoWaves(between.toReversed(), order)).toThrow(
       'taken for app, but sequencer must come after participant',
     );
   });
 
-  test('with `quiesce`, one instance may serve several stages, but one database may not serve two components', () => {
+  test('with writers stopped, any databases may share an instance, but none may be configured twice', () => {
     expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
     expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),
@@ -117,7 +117,7 @@ describe('components that share a database server', () => {
     expect(() => sortIntoWaves(same, order, 'yes')).toThrow(SharedSource);
   });
 
-  test('components without an order between them may share an instance', () => {
+  test('databases that do not depend on each other may share an instance', () => {
     const given = [placed('participant', instance('prod')), placed('mediator', instance('prod'))];
     expect(sortIntoWaves(given, order).waves).toEqual([['participant', 'mediator']]);
   });
@@ -126,7 +126,7 @@ describe('components that share a database server', () => {
     expect(() => sortIntoWaves([placed('app', instance('prod-ro', true))], order)).toThrow(ReplicaSource);
   });
 
-  test('a component listed twice is refused', () => {
+  test('a database listed twice in a node’s backup is refused', () => {
     expect(() => sortIntoWaves(components('app', 'app'), order)).toThrow('app is listed twice');
   });
 });
@@ -154,7 +154,7 @@ describe('properties, for every graph', () => {
   const reaches = (order: readonly [string, string][], from: string, to: string): boolean =>
     order.some(([before, after]) => before === from && (after === to || reaches(order, after, to)));
 
-  test('every component is in exactly one backup stage, after all of its predecessors', () => {
+  test('every database is backed up exactly once, after all that must precede it', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
@@ -171,7 +171,7 @@ describe('properties, for every graph', () => {
     );
   });
 
-  test('the number of backup stages equals the longest dependency chain', () => {
+  test('a backup has as many sequential steps as its longest chain of dependent databases', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
@@ -182,7 +182,7 @@ describe('properties, for every graph', () => {
     );
   });
 
-  test('the backup stages do not depend on how the order is written down', () => {
+  test('the computed backup order does not depend on how its rules are written down', () => {
     const rewritten = dag.chain((order) =>
       fc.tuple(fc.constant(order), fc.shuffledSubarray([...order, ...order], { minLength: order.length * 2 })),
     );

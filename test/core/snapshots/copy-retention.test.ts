@@ -26,7 +26,7 @@ function prune(copies: readonly StoredCopy[], keep: RetentionCounts, hour = 10_0
 }
 const listKept = (...args: Parameters<typeof prune>) => prune(...args).map(({ id }) => id);
 
-test('snapshot copies stay within the budget, and a replaced database keeps only its last backup', () => {
+test('retention limits the number of snapshot copies, and keeps only the last of a replaced database', () => {
   const keep = { keepLast: 6, daily: 3, weekly: 2 };
   let copies: StoredCopy[] = [];
   for (let seq = 0; seq < 6 * 40; seq++) {
@@ -38,7 +38,7 @@ test('snapshot copies stay within the budget, and a replaced database keeps only
   expect(copies.map(({ seq }) => seq)).toEqual(seqs.flatMap((seq) => [seq, seq]));
 });
 
-test('the last fully copied backup is kept while a newer one lacks a snapshot copy', () => {
+test('the last backup with all snapshots copied off-site is kept while a newer one lacks a copy', () => {
   const copies = [copy(1, 'a'), copy(1, 'b'), copy(2, 'a'), copy(2, 'b'), copy(3, 'a')];
   expect(listKept(copies, { keepLast: 1 })).toEqual(['a2', 'b2', 'a3']);
 });
@@ -47,7 +47,7 @@ test('the last fully copied backup is kept while a newer one lacks a snapshot co
 const aurora = (seq: number, hour: number, copiedHour: number) =>
   copy(seq, 'a', copiedHour, { kind: 'cluster', slot: atHour(hour).toISOString() });
 
-test('the newest backup’s copy is kept even if older backups were copied after it', () => {
+test('the newest backup’s off-site snapshot is kept even if older ones were copied after it', () => {
   expect(listKept([aurora(3, 8, 9), aurora(2, 4, 10), aurora(1, 0, 11)], { keepLast: 1 })).toEqual(['a3']);
 });
 

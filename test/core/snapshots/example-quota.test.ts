@@ -4,7 +4,7 @@ import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 import { getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
 import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
 
-test('the example for AWS stays below the alarm of the snapshot quota', () => {
+test('the example AWS config stays below the alarm threshold for the RDS snapshot quota', () => {
   const text = readFileSync(new URL('../../../examples/on-aws/ledgerhold.yaml', import.meta.url), 'utf8');
   const budgets = computeRdsSnapshotBudgets(parseConfigForCdkDeploy('ledgerhold.yaml', text));
   const percents = budgets.map(({ most, limit }) => (100 * (most ?? Infinity)) / limit);

@@ -10,7 +10,7 @@ import { buildToyChain } from '../../support/chain/writer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
-test('importHistory stores the canonical files, warns about the others, and imports only once', async () => {
+test('importing chain exports stores the main chain’s files once, and warns about the others', async () => {
   await using chain = await startChainCli(8);
   const { blocks, hashes } = await buildToyChain(buildBranch(8, 1));
   const toBlock = (block: number) => ({

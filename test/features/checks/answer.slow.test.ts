@@ -51,7 +51,7 @@ test('a backup of another database than the configured one does not make the nod
   expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason });
 });
 
-test('a backup dated in the future counts as old as the one before it', async () => {
+test('status treats a future-dated backup as being as old as the previous backup', async () => {
   const { node } = await site.backUpUsers();
   site.shiftClock(100 * HOUR_MS);
   await site.backUpNodes(node);
@@ -68,7 +68,7 @@ test('a chain is reported as not restorable if a file of an old run is missing',
   expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('block-4-7') });
 });
 
-test('`plan`, `doctor` and `status` go by a chain’s schedule in the vault', async () => {
+test('`plan`, `doctor` and `status` use the chain backup schedule stored in the vault', async () => {
   const { node } = await backUpChain(site);
   await site.setNodes(node.replace('enabled: true', 'enabled: false'));
   await site.run('nodes', 'set', 'consortium', '--enable', '--times-a-day', '1');
@@ -77,7 +77,7 @@ test('`plan`, `doctor` and `status` go by a chain’s schedule in the vault', as
   expect(await ask()).toMatchObject({ exit: 0, maxLossSeconds: 1.5 * 86_400 });
 });
 
-test('a node that a running backup has stopped is not checked, and raises no alarm', async () => {
+test('health checks skip a node that is stopped for a backup, and raise no alarm', async () => {
   await haltMultiChain(site, createLeaseHolderId());
   const { exit, notChecked } = await ask();
   expect(exit).toBe(0);

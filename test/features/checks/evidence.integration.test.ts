@@ -64,7 +64,7 @@ describe('recorded results of commands', () => {
     expect(await readStatus(site)).toMatchObject({ exit: 0, backup: 'users/2' });
   });
 
-  test('changed encryption recipients raise an alarm until a key decrypts a new backup, and so does a wrong key', async () => {
+  test('a changed or wrong encryption key raises an alarm until a new backup was decrypted', async () => {
     await using site = await openSite();
     await useKey(site, 'old.txt');
     const { node } = await site.backUpUsers();

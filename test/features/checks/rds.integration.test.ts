@@ -66,7 +66,7 @@ test('doctor fails a read replica, a wrong kind, a bad state and a missing datab
   expect((await found())[2]).toMatch(/^unknown UnknownStatus: .*dreaming/);
 });
 
-test('an RDS database fails the check with the default key and a second vault, and gets a warning if unencrypted', async () => {
+test('doctor fails an RDS database whose default KMS key prevents copies, and warns if unencrypted', async () => {
   expect((await found('secondVault: { folder: ./second }\n'))[0]).toMatch(/^fail .*default key/);
   rds.addInstance('ledger-1', { StorageEncrypted: false });
   expect((await found()).slice(0, 2)).toEqual([
@@ -75,7 +75,7 @@ test('an RDS database fails the check with the default key and a second vault, a
   ]);
 });
 
-test('a Multi-AZ cluster fails the check if its snapshots must be copied', async () => {
+test('doctor fails a Multi-AZ cluster if its snapshots must be copied', async () => {
   rds.addCluster('mediator-1', { Engine: 'postgres', KmsKeyId: 'own' });
   const aws = "aws: { account: '111111111111', region: eu-central-1 }\n";
   const second = "secondVault: { s3: { bucket: second, account: '222222222222', region: eu-west-1 } }\n";
@@ -83,7 +83,7 @@ test('a Multi-AZ cluster fails the check if its snapshots must be copied', async
   expect((await found(aws, false))[1]).toMatch(/^ok /);
 });
 
-test('databases are looked up in the config’s Region', async () => {
+test('doctor looks up RDS databases in the config’s Region', async () => {
   await found("aws: { account: '111122223333', region: eu-central-2 }\n");
   expect(asked.at(-1)).toBe('eu-central-2');
 });

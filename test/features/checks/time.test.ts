@@ -63,7 +63,7 @@ describe('an idle or stalled synchronizer', () => {
   test.each([
     [3, 'yes'],
     [45, 'no'],
-  ])('a synchronizer stalled for %i days is reported, and its backups age from then', async (days, restorable) => {
+  ])('a synchronizer stalled for %i days is reported, and its backups count as that old', async (days, restorable) => {
     await backUp(0, { eventHours: [-days * 24] });
     const answer = await assess(0);
     expect(answer).toMatchObject({ restorable, alarms: ['RPO_EXCEEDED'] });
@@ -94,7 +94,7 @@ describe('overdue checks without a config', () => {
     expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('`prune` records that a node is disabled, until its next scheduled backup', async () => {
+  test('`prune` marks a disabled node as not overdue, until it is backed up again', async () => {
     await backUp(0);
     await pruneBackups(await folder.load([SET_NODE.replace('every', 'enabled: false, every')]), { node: 'toy-1' });
     expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });
@@ -148,7 +148,7 @@ describe('the scheduler', () => {
   });
 });
 
-test('a backup that takes over half of its interval gives a warning, and raises the overdue limit', async () => {
+test('a backup that takes over half its interval gives a warning, and more time before it is overdue', async () => {
   await backUp(0, { runHours: 3 });
   const { alarms, findings } = await assess(7);
   expect([alarms, findings.some(({ message }) => message.includes('would lose'))]).toEqual([[], false]);

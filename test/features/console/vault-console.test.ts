@@ -88,7 +88,7 @@ describe('downloading a chain file', () => {
     return { ...opened, download, key: `chain/settlement/${name}` };
   }
 
-  test('a chain file is downloaded as stored, unless it has changed or is missing', async () => {
+  test('the console downloads a chain file as stored, unless it has changed or is missing', async () => {
     const { vault, key, download } = await openFirstFile();
     expect(await download()).toEqual(Buffer.from(vault.objects.get(key)!));
     vault.overwrite(key, vault.objects.get(key)!.toReversed());

@@ -15,7 +15,7 @@ import { runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const key = `1220${'5a'.repeat(32)}`;
 
-test('revoking the old key is blocked as long as the node’s keys cannot be read from this machine', async () => {
+test('the old key may not be revoked while the node’s current keys cannot be read', async () => {
   await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
   const before = await recheckNewestRotationSet(ctx, {});
@@ -35,7 +35,7 @@ test('revoking the old key is blocked as long as the node’s keys cannot be rea
   assertMatchesSchema(RotationStatusJson, toRotationStatusJson(after));
 });
 
-test('a failed backup warns against revoking the old key', async () => {
+test('if the backup during a key rotation fails, the user is warned not to revoke the old key', async () => {
   await using deployment = await startAwsFixture();
   const events: ProgressEvent[] = [];
   const ctx = await loadTestContext({ cwd: deployment.cwd, events });

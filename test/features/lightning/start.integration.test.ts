@@ -112,7 +112,7 @@ afterEach(async () => {
 });
 
 describe('the check before a start replaces', () => {
-  test('the startup check replaces a database whose last commit was undone, and keeps only the last crash’s file', async () => {
+  test('Lightning startup repairs a database that lost its last commit, and keeps one old file', async () => {
     for (const version of [STORED - 1, STORED]) {
       writeDatabase(version);
       chmodSync(file, 0o640);
@@ -129,7 +129,7 @@ describe('the check before a start replaces', () => {
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: undefined });
   });
 
-  test('the startup check replaces an older database behind a symlink, keeps it permanently, and warns', async () => {
+  test('Lightning startup replaces an outdated database behind a symlink, keeps the old file, and warns', async () => {
     const target = join(home, 'wallet');
     writeDatabase(2, target);
     symlinkSync(target, file);
@@ -143,13 +143,13 @@ describe('the check before a start replaces', () => {
     ]);
   });
 
-  test('the startup check replaces a database that is behind its spool', async () => {
+  test('Lightning startup replaces a database that lacks locally buffered writes', async () => {
     writeDatabase(STORED + 1);
     writeSpool(STORED + 1, STORED + 2);
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: { version: STORED + 2 } });
   });
 
-  test('the startup check replaces what a killed check left, without overwriting the file that it kept', async () => {
+  test('Lightning startup finishes an interrupted database repair without overwriting the saved old file', async () => {
     writeDatabase(STORED - 1);
     writeJournal(STORED - 1);
     renameSync(file, `${file}.old-crash`);
@@ -161,7 +161,7 @@ describe('the check before a start replaces', () => {
     expect(listDatabaseFiles()).toHaveLength(2);
   });
 
-  test('the startup check waits for an unreachable replica, and then replaces the outdated database', async () => {
+  test('Lightning startup waits for an unreachable replica, and then replaces the outdated database', async () => {
     writeDatabase(STORED - 1);
     await server.close();
     const waits = Promise.withResolvers<unknown>();
@@ -249,7 +249,7 @@ describe('the check before a start refuses, and changes no file,', () => {
       },
       'cannot be rebuilt',
     ],
-  ])('the startup check refuses, and changes no file: %s', async (_what, version, arrange, problem) => {
+  ])('Lightning startup is refused, and changes no file: %s', async (_what, version, arrange, problem) => {
     writeDatabase(version);
     await arrange();
     const before = readDatabaseFiles();
@@ -259,7 +259,7 @@ describe('the check before a start refuses, and changes no file,', () => {
   });
 });
 
-test('a missing spool raises an alarm and blocks the start, until a snapshot abandons it', async () => {
+test('a lost write buffer raises an alarm and blocks Lightning startup until the database is reuploaded', async () => {
   writeDatabase(STORED);
   const node = await connect();
   await node.allowSpool('lost');
@@ -272,7 +272,7 @@ test('a missing spool raises an alarm and blocks the start, until a snapshot aba
   expect(await check()).toMatchObject({ status: 'GUARDED' });
 });
 
-test('`snapshot` warns and keeps a copy if it rolls back an unfinished commit', async () => {
+test('`lightning snapshot` warns and keeps a copy if it rolls back an unfinished commit', async () => {
   writeDatabase(STORED + 2);
   writeJournal(STORED + 2);
   const bytes = readFileSync(file);

@@ -78,7 +78,7 @@ test('lightning check refuses a node whose config lacks the line that setup prin
   assertMatchesSchema(json.StartCheckJson, json.toStartCheckJson(check));
 });
 
-test('a snapshot reaches the replica, and is restored on a new machine', async () => {
+test('a Lightning database uploaded to the replica is restored on a new machine', async () => {
   expect((await queryReplicaHealth(ctx, OLD)).status).toBe('NOTHING_YET');
   const snapshot = await uploadDatabase();
   expect(snapshot).toMatchObject({ node: 'shop', version: VERSION });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { encodeFrameInSlices, FrameDecoder } from '../../../src/features/lightning/wire.ts';
 
-test('protocol frames are decoded as they were sent, wherever the stream is split', () => {
+test('Lightning replication frames are decoded as they were sent, wherever the stream is split', () => {
   const sizes = fc.array(fc.oneof(fc.nat(8), fc.nat(200_000)), { maxLength: 4 });
   fc.assert(
     fc.property(sizes, fc.array(fc.oneof(fc.nat(30), fc.nat(400_000))), (lengths, cuts) => {

@@ -28,7 +28,7 @@ async function registered(config: object = {}): Promise<OpenRegistry> {
 }
 
 test.each(['share', 'share/inner', '.'])(
-  'a folder that shares files with another member’s is refused: %s',
+  'a consortium member’s folder is refused if it overlaps another member’s: %s',
   async (path) => {
     const registry = await registered();
     await expect(assertSeparateFolder(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
@@ -37,13 +37,13 @@ test.each(['share', 'share/inner', '.'])(
   },
 );
 
-test.each([true, false])('a member receives deliveries while it is enabled in the config: %s', async (enabled) => {
+test.each([true, false])('a consortium member gets backups only if enabled in the config: %s', async (enabled) => {
   const registry = await registered({ members: [{ id: 'bank-a', folder: './a', enabled }] });
   const { members } = await readMembers(registry.vault);
   expect(await listMembersServedByThisMachine(registry, members)).toHaveLength(enabled ? 1 : 0);
 });
 
-test('`deliver` resumes only the member whose disk is back', async () => {
+test('`deliver` resumes uploads only for the consortium member whose disk is back', async () => {
   const registry = await registered();
   const fault = { name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' };
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });

@@ -47,7 +47,7 @@ async function addMemberWithBacklog(): Promise<void> {
   await new ToyHistory(await ctx.openVault(), await openSigner(ctx), 'consortium').seal(Buffer.from('a file'));
 }
 
-test('a new member is checked, and recorded with who added it', async () => {
+test('adding a consortium member checks its destination, and records who added it', async () => {
   const added = await registerAndCheckMember(ctx, { member, chainFiles: false });
   expect(added).toMatchObject({
     status: 'CHECKED',
@@ -56,7 +56,7 @@ test('a new member is checked, and recorded with who added it', async () => {
   assertMatchesSchema(json.MemberResultJson, json.toMemberResultJson(added));
 });
 
-test('a delivery brings a member up to date, and leaves receipts', async () => {
+test('an upload brings a consortium member up to date, and records what was sent', async () => {
   await addMemberWithBacklog();
   const before = await listMembers(ctx);
   expect(before).toMatchObject({ status: 'MEMBERS', unregistered: ['bank-b'] });
@@ -77,7 +77,7 @@ test('a delivery brings a member up to date, and leaves receipts', async () => {
   assertMatchesSchema(json.MemberReceiptsJson, json.toMemberReceiptsJson(receipts));
 });
 
-test('a member’s missing folder fails both delivery and check', async () => {
+test('a consortium member’s missing folder fails both the upload and the health check', async () => {
   await addMemberWithBacklog();
   await rename(join(cwd, member), join(cwd, 'unmounted'));
   const delivery = await deliverToMembers(ctx, { member });
@@ -88,7 +88,7 @@ test('a member’s missing folder fails both delivery and check', async () => {
   assertMatchesSchema(json.MemberChecksJson, json.toMemberChecksJson(checks));
 });
 
-test('a member is paused, suspended, resumed and removed', async () => {
+test('uploads to a consortium member can be paused, suspended and resumed, and the member removed', async () => {
   await addMemberWithBacklog();
   const paused = await changeMemberSettings(ctx, { member, target: false, chains: ['consortium'] });
   expect(paused.member).toMatchObject({ environmentBackupTarget: false, chains: ['consortium'] });
@@ -101,7 +101,7 @@ test('a member is paused, suspended, resumed and removed', async () => {
   expect((await markMemberAsLeft(ctx, { member })).status).toBe('LEFT');
 });
 
-test('the bucket policy for a member with its own KMS key comes with a statement for that key', async () => {
+test('a consortium member with its own KMS key gets a key policy statement with its bucket policy', async () => {
   const vault = "{ s3: { bucket: acme-vault, region: eu-central-1, account: '111111111111' } }";
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG.replace('{ folder: ./vault }', vault));
   const events: ProgressEvent[] = [];

@@ -117,7 +117,7 @@ describe('a plan for RDS', () => {
   });
 });
 
-test('a chain’s plan needs a folder, cannot be undone, and is previewed without creating the folder', async () => {
+test('a chain restore needs a folder, cannot be undone, and is previewed without creating the folder', async () => {
   await using network = await openNetworkCli();
   const { cwd } = network;
   const blocks = await buildToyChain([{}, ...buildBranch(5, 1)]);
@@ -144,7 +144,7 @@ test('a chain’s plan needs a folder, cannot be undone, and is previewed withou
   expect(await apply(moved, { chain, dryRun: true })).toMatchObject({ kind: 'chain-previewed' });
 });
 
-test('printed commands include --vault only if the plan does not already say how to reach it', () => {
+test('printed commands include --vault only if the restore plan does not say how to reach the vault', () => {
   const vault = 's3://backups/acme?endpoint=http://127.0.0.1:7070';
   expect(pickAccessBeyondPlan({ vault })).toEqual({ vault });
   expect(pickAccessBeyondPlan({ vault: 's3://backups/acme', publicKey: ['key.pem'] })).toEqual({

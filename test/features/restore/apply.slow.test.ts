@@ -93,7 +93,7 @@ describeWithPostgres('restore apply', () => {
     });
   });
 
-  test('a plan can be previewed, applied and undone, and its leftover databases removed', async () => {
+  test('a restore plan can be previewed, applied and undone, and its leftover databases removed', async () => {
     const { plan, options } = await fixture.target('direct');
     const { folder: cwd, network, keys } = fixture;
     await writeFile(join(cwd, 'ledgerhold.yaml'), renderDemoConfig(network, (await generateAgeIdentity()).recipient));
@@ -144,7 +144,7 @@ describeWithPostgres('restore apply', () => {
   };
   const again = (plan: RestorePlan): RestorePlan => ({ ...plan, id: `${plan.id} again` });
 
-  test('a new plan restores again after an earlier one, and each can be undone', async () => {
+  test('a second restore plan can be applied after the first, and each can be undone', async () => {
     const { plan, options } = await fixture.target('twice');
     await sql('postgres', `COMMENT ON DATABASE twice_app IS 'ours since 2020'`);
     await restoreAndSwapDatabases(plan, options);
@@ -352,7 +352,7 @@ describeWithPostgres('restore apply', () => {
     expect(await previewDatabaseRestores(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
   });
 
-  test('a plan for a backup that is too old is refused, unless the plan records that this was accepted', async () => {
+  test('restore apply refuses a backup that is too old, unless its age was explicitly accepted', async () => {
     const { plan, options } = await fixture.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
     await expect(restoreAndSwapDatabases(plan, late)).rejects.toMatchObject({
@@ -366,7 +366,7 @@ describeWithPostgres('restore apply', () => {
     expect(await restoreAndSwapDatabases({ ...plan, accepted }, late)).toHaveLength(2);
   });
 
-  test('applying a finished plan again changes nothing, even while the node is running', async () => {
+  test('applying a finished restore plan again changes nothing, even while the node is running', async () => {
     const { plan, options } = await fixture.target('again');
     const first = await restoreAndSwapDatabases(plan, options);
     const client = await connectPostgres(fixture.network.server.url('again_participant'));
@@ -461,7 +461,7 @@ describeWithPostgres('restore apply', () => {
     expect((await undoDatabaseRestores(plan, both)).map(({ outcome }) => outcome)).toEqual(['untouched', 'back']);
   });
 
-  test('restore apply replaces no database of another participant, and none of another component', async () => {
+  test('restore apply never replaces another participant’s database, or the wrong kind of database', async () => {
     const { plan, options } = await fixture.target('others');
     await restoreAndSwapDatabases(plan, options);
     await sql('others_participant', `UPDATE participant.common_node_id SET identifier = 'bigbank'`);
@@ -604,7 +604,7 @@ describeWithPostgres('restore apply', () => {
     await admin.end();
   });
 
-  test('an older plan is refused if a newer backup exists', async () => {
+  test('an older restore plan is refused if a newer backup exists', async () => {
     const { plan, options } = await fixture.target('older');
     await fixture.backup('second');
     await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({

@@ -100,7 +100,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
   const drill = (...more: string[]) => network.cli(['restore', 'test', '--node', 'bank', ...SECOND, ...more]);
   const listRestores = () => there.log.filter(({ action }) => action.startsWith('Restore')).map(({ params }) => params);
 
-  test('restores nothing for another account, without groups, or for a backup that lacks copies', async () => {
+  test('an off-site restore test refuses a wrong account, missing subnet groups or uncopied snapshots', async () => {
     expect(await drill()).toMatchObject({
       exit: 2,
       stderr: expect.stringContaining('subnetGroups: { private: NAME }'),
@@ -114,7 +114,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     expect(listRestores()).toEqual([]);
   });
 
-  test('restores the newest copied backup, checks it, deletes the databases, and records the result', async () => {
+  test('an off-site restore test checks the newest copied backup, cleans up, and records the result', async () => {
     const { exit, stdout, stderr } = await drill();
     expect(stdout + stderr).toContain('bank/1 passed its restore test');
     expect(exit).toBe(0);
@@ -131,7 +131,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     expect((await network.cli(['verify', '--all', '--verbose', ...SECOND])).stdout).not.toContain('copy-drills');
   });
 
-  test('fails if a copy lacks its database, and status says so', async () => {
+  test('a restore test fails if an off-site snapshot lacks its data, and status says so', async () => {
     await runSql('participant', 'DROP SCHEMA public CASCADE');
     expect(await drill()).toMatchObject({ exit: 1, stdout: expect.stringContaining('FAILED') });
     expect(there.state.instances.size).toBe(0);

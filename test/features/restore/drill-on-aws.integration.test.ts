@@ -113,7 +113,7 @@ test.each(['--dir', '--identity', '--jobs', '--binary'])(
   },
 );
 
-test('chain options give a warning when the node is not a chain', async () => {
+test('a restore test warns about blockchain options given for a node that is not a chain', async () => {
   const vault = createFolderVault(join(folder, 'vault'));
   const keys = generateKeys();
   await writeFile(join(folder, 'key.pem'), keys.privateKey, { mode: 0o600 });
@@ -128,7 +128,7 @@ test('a restore test that only decrypted files reports no recovery time', async 
   expect((await runCli(['drill'], { cwd: folder })).stdout).toContain('Nothing was restored');
 });
 
-test('a refused restore test ends with the error from AWS, by its name', async () => {
+test('a restore test that AWS refuses fails with the same error name and message', async () => {
   fake.onStart = (execution) => execution.fail('DrillRunning', '{"errorMessage":"a restore test is running already"}');
   await expect(drilled()).rejects.toMatchObject({
     name: 'DrillRunning',

@@ -51,7 +51,7 @@ afterAll(async () => {
   await rm(cwd, { recursive: true });
 });
 
-test('an approval records the approver and the reason', async () => {
+test('approving a restore records the approver and the reason', async () => {
   const result = await approveRestore(ctx, {
     plan: await readPlanToApprove(ctx, 'plan.json'),
     because: 'disk failure',
@@ -79,7 +79,7 @@ test('restoring users lists a missing user in a dry run, and creates it in a rea
   expect(participant.state.users.has('alice')).toBe(true);
 });
 
-test('the wait for command deduplication lasts until synchronizer time passes the stop time plus the tolerance', async () => {
+test('after a restore, the command deduplication wait lasts until ledger time passes its deadline', async () => {
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';

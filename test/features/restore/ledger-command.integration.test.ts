@@ -46,7 +46,7 @@ nodes:
 });
 
 test.each(['missing', 'ledgerhold.yaml'])(
-  '`splice recover` refuses a file in %s, which is not a folder, before it uses up an id',
+  '`splice recover` refuses an output file in %s, which is not a folder, before using up an id',
   async (folder) => {
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),

@@ -31,14 +31,14 @@ describe('free space on a server', () => {
     return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
   };
 
-  test('free space is enough if it covers the databases’ total size', async () => {
+  test('a restore has enough free space if it covers the databases’ total size', async () => {
     expect(await found(both(120e6))).toEqual([
       [[], []],
       [[], []],
     ]);
   });
 
-  test('free space below the databases’ total size is uncertain, and reported once per server', async () => {
+  test('a restore warns once per server if free space is below the databases’ total size', async () => {
     const why = "the server's disk has 119 MB free, and app and participant need up to 120 MB";
     expect(await found(both(119e6))).toEqual([
       [[], [why]],
@@ -46,7 +46,7 @@ describe('free space on a server', () => {
     ]);
   });
 
-  test('free space is insufficient if not even the data fits', async () => {
+  test('a restore reports too little free space if not even the table data fits', async () => {
     const why = "the server's disk has 49.0 MB free, and app and participant need at least 50.0 MB";
     expect(await found(both(49e6))).toEqual([
       [[why], []],

@@ -36,13 +36,13 @@ async function recorded(commands: readonly string[]): Promise<string[]> {
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);
 }
 
-test('two plans for one node are recorded once each, even if both are applied again', async () => {
+test('two restore plans for one node are logged once each, even if both are applied again', async () => {
   const both = ['restored bank/5 participant', 'restored bank/4 app'];
   expect(await recorded([...both, ...both])).toEqual(both);
 });
 
 test.each(['restored bank/4 app', 'undone bank/5 app'])(
-  'applying the same plan again is recorded again after: %s',
+  'applying the same restore plan again is logged again after: %s',
   async (between) => {
     const commands = ['restored bank/5 app', between, 'restored bank/5 app'];
     expect(await recorded(commands)).toEqual(commands);

@@ -126,7 +126,7 @@ describe('serving a chain', () => {
     expect(await once()).toMatchObject([{ node: 'consortium', slot: '2026-11-21T12:00:00Z' }]);
   });
 
-  test('a chain with unreadable settings starts no run', async () => {
+  test('serve starts no backup of a chain whose settings are unreadable', async () => {
     const fixture = chainServer('2026-11-21T01:00Z', { enabled: true, timesADay: 4 });
     fixture.vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));
     served(fixture);

@@ -17,7 +17,7 @@ import { SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folde
 const folder = useStatusFolder();
 const SLOT = '2026-11-01T00:00:00Z';
 
-test('after a key rotation, the second vault verifies with the new key before the next copy', async () => {
+test('after a signing key rotation, the off-site vault verifies with the new key at once', async () => {
   await folder.sealSet(SLOT);
   const ctx = await folder.load([SET_NODE], { more: 'secondVault: { folder: ./second }' });
   await serveOnce(ctx);
@@ -68,7 +68,7 @@ test('an unknown signing key is reported only once it has signed a backup', asyn
   expect(await check()).toMatchObject([{ severity: 'fail', remedy: expect.stringMatching(/who made toy-1\/2/) }]);
 });
 
-test('a member that is in the config but not registered is reported', async () => {
+test('a consortium member that is in the config but not registered is reported', async () => {
   await folder.sealSet(SLOT);
   const more = 'members: [{ id: bank-z, folder: ./z }, { id: bank-y, folder: ./y, enabled: false }]';
   const { findings } = await assessNetwork(await folder.load([SET_NODE], { more }), { reach: ['vault'] });

@@ -51,7 +51,7 @@ test('a damaged backup fails prune and serve --once, and an intact one is kept i
   });
 });
 
-test('a damaged backup expires only on request, and only if a newer one is intact', async () => {
+test('prune deletes a damaged backup only on request, and only if a newer one is intact', async () => {
   const ctx = await loadWithThreeBackups();
   for (const key of await listKeys('sets/toy-1/runs/'))
     if (/(first|2026.*)\/1\/app\.bin$/.test(key)) await rm(folder.resolve(`vault/${key}`));
@@ -89,14 +89,14 @@ test('prune keeps the newest backup that was verified by reading, and does not c
   ]);
 });
 
-test('a damaged backup is expired on request, unless the newer ones are damaged too', async () => {
+test('prune deletes a damaged backup on request, unless the newer ones are damaged too', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], '');
   for (const slot of ['first', '2026-11-01T00:00:00Z']) await flipBytes(getDump(slot));
   const [pruned] = (await pruneBackups(ctx, { damaged: true })).nodes;
   expect(pruned).toMatchObject({ expired: ['toy-1/1'], kept: [{}, { reasons: ['no newer backup is whole'] }] });
 });
 
-test('a damaged backup is repaired from the second vault, or expired if that lacks it too', async () => {
+test('a damaged backup is repaired from the off-site vault, or deleted if that lacks it too', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE], SECOND_VAULT);
   await serveOnce(ctx);
   for (const file of [getDump('first'), getDump('second'), getDump('second', 'second')]) await flipBytes(file);

@@ -97,21 +97,21 @@ describe('the order of a round of backups', () => {
     return { ...served, listStarts: () => served.runs().filter((line) => line.includes('sync')) };
   }
 
-  test('serve backs up the sequencer after its members’ runs have ended, successfully or not', async () => {
+  test('serve backs up a sequencer after its participants’ backups have ended, successfully or not', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T09:00Z');
     expect(listStarts()).toEqual(['11-21T04:20 sync 11-21T04:00', '11-21T08:20 sync 11-21T08:00']);
   });
 
-  test('serve waits for a stuck member for a quarter of the interval', async () => {
+  test('a sequencer’s backup waits a quarter of its interval for a participant’s stuck backup', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 600, b: 0 });
     start(network, ports);
     await time.pass('2026-11-21T06:00Z');
     expect(listStarts()).toEqual(['11-21T05:00 sync 11-21T04:00']);
   });
 
-  test('serve does not wait for a member that is not due', async () => {
+  test('a sequencer’s backup does not wait for a participant whose backup is not due', async () => {
     const { time, ports, listStarts } = serveSlowly({ a: 20 });
     start([{ ...node('sync', 2), readers: ['a'] }, node('a')], ports);
     await time.pass('2026-11-21T07:00Z');
@@ -120,7 +120,7 @@ describe('the order of a round of backups', () => {
 });
 
 describe('the serve scheduler', () => {
-  test('serve backs up at once after a change, and retries with the usual delays', async () => {
+  test('serve backs up at once when a node gets new keys or packages, with the usual retries', async () => {
     let change: Date | undefined;
     let attempts = 0;
     const { time, ports, runs } = server('2026-11-21T04:00Z', {
@@ -161,7 +161,7 @@ describe('the serve scheduler', () => {
     expect(listNotices()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
   });
 
-  test('serve runs the newest missed backup at once, then on schedule, each followed by retention and the copy', async () => {
+  test('serve catches up the newest missed backup, and prunes and copies off-site after every backup', async () => {
     const { time, ports, done } = server('2026-11-21T06:30Z');
     start([node('a')], ports);
     await time.pass('2026-11-21T08:01Z');
@@ -266,7 +266,7 @@ describe('the serve scheduler', () => {
     expect(done.filter((line) => line.endsWith('copied'))).toEqual(['11-21T00:07 copied']);
   });
 
-  test('serve continues backups and deliveries while the second vault hangs', async () => {
+  test('serve continues backups and uploads to consortium members while the off-site vault hangs', async () => {
     let deliveries = 0;
     const copy = () => new Promise<never>(() => {});
     const deliver = async () => void deliveries++;
@@ -276,7 +276,7 @@ describe('the serve scheduler', () => {
     expect([runs().length, deliveries]).toEqual([2, 3]);
   });
 
-  test('serve retries a failed copy without a second run', async () => {
+  test('serve retries a failed off-site copy without repeating the backup', async () => {
     let calls = 0;
     const copy = async () => (++calls < 3 ? Promise.reject(new Error('not mounted')) : []);
     const { time, ports, runs, listNotices } = server('2026-11-21T00:00Z', { copy });
@@ -473,7 +473,7 @@ describe('serve --once', () => {
     expect(pings).toBe(1);
   });
 
-  test('serve --once exits on a bug in one delivery, even while another is running', async () => {
+  test('serve --once exits on a bug in one consortium member’s upload, even while another is running', async () => {
     let calls = 0;
     const deliver = async (signal: AbortSignal) => {
       calls += 1;
@@ -486,7 +486,7 @@ describe('serve --once', () => {
     expect(await ended).toEqual(new TypeError('a bug'));
   });
 
-  test('serve delivers to members at the start, after each backup, and hourly, without blocking backups', async () => {
+  test('serve uploads to consortium members at startup, after backups and hourly, never delaying one', async () => {
     const delivered: string[] = [];
     const deliver = async (signal: AbortSignal) => {
       delivered.push(time.now().toISOString().slice(11, 16));

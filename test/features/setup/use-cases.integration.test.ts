@@ -62,7 +62,7 @@ test('the outputs of a deployed stack fill in the config', async () => {
   assertMatchesSchema(json.StackOutputsJson, toStackOutputsJson(imported));
 });
 
-test('while the main stack exists, only the nodes’ retained secrets are adopted', async () => {
+test('while the main stack exists, `init --retained` reuses only the nodes’ leftover secrets', async () => {
   const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledgerhold/acme/participant-1/identities-AbCdEf';
   const secret = { ARN, Name: 'ledgerhold/acme/participant-1/identities', KmsKeyId: KEY };
   mockClient(KMSClient).resolves({ KeyMetadata: { KeyId: KEY, Arn: KEY, KeyState: 'Enabled' } });

@@ -101,7 +101,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     await expect(prepare(urls, text)).rejects.toThrow(NotSupportedYet);
   });
 
-  test('a node with a database in RDS is planned, but not backed up locally', async () => {
+  test('a node with a database in RDS is valid, but cannot be backed up locally', async () => {
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const prepared = await prepare(urls, synchronizer.replace(mediator, 'rdsCluster: my-db'));
     expect(prepared.databases.has('mediator')).toBe(false);
@@ -124,7 +124,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     expect(() => assertLocalCaptureSupported(prepared, true)).toThrow(NotSupportedYet);
   });
 
-  test('the workflow gets only names from a node’s config', async () => {
+  test('the backup workflow’s input contains no database password', async () => {
     const context = loaded(synchronizer, urls);
     const run = buildBackupRunInput(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
     expect(JSON.stringify(run)).not.toContain('pw');
@@ -139,9 +139,9 @@ describe('the name of a run', () => {
     ['2026-11-21T09:00Z', '2026-11-21T09:00:00Z'],
     ['2026-11-21T09:00', '2026-11-21T08:00:00Z'],
     ['before-upgrade', 'before-upgrade'],
-  ])('the run name for %s is %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
+  ])('the backup run for %s is named %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
 
-  test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('the run name "%s" is refused', (text) => {
+  test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('the backup run name "%s" is refused', (text) => {
     expect(() => parseSlot(text, 'UTC')).toThrow('slot');
   });
 });

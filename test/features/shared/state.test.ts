@@ -54,7 +54,7 @@ test('two configs do not share a state folder, and nothing is written next to th
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('state stored next to the config is found, and does not come back once cleared', async () => {
+test('local state stored next to the config is found, and does not come back once cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');
@@ -79,7 +79,7 @@ test('a node recorded as stopped in the old state location is not stopped again'
   expect(calls).toEqual(['stop', 'start']);
 });
 
-test('no node is stopped if the state folder cannot be written', async () => {
+test('a backup stops no node if the local state folder cannot be written', async () => {
   const ctx = await load('etc/one.yaml', 'one.yaml');
   const error = { name: 'StateFolderUnwritable', remedy: expect.stringContaining('STATE_DIRECTORY') };
   const calls: string[] = [];

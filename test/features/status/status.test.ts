@@ -67,7 +67,7 @@ test('a chain’s status shows its files and the age of its recovery point', asy
   assertMatchesSchema(StatusJson, toStatusJson(result));
 });
 
-test('status reads each node, chain and member from the vault only once', async () => {
+test('status reads each node, chain and consortium member from the vault only once', async () => {
   await folder.sealSet('one');
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
   await (await createHistoryRunner(place, 5)).run('one');

@@ -71,7 +71,7 @@ test('Ctrl-C ends the verification of a file in a bucket before its end', async 
   await expect(verify([record])).rejects.toThrow('interrupted');
 });
 
-test('the genesis is compared with the history’s current block 0, not an abandoned one', async () => {
+test('verify compares the genesis with the backup’s current block 0, not an orphaned one', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();
   const all = await createMembers(5);

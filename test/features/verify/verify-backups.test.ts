@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('a vault is verified with only its public key, compared with a copy, and the state is saved', async () => {
+test('verify checks a vault with only its public key, compares it with a copy, and saves its state', async () => {
   const result = await verifyBackups(ctx, { sets: 'all', mode: 'bytes', remember: 'seen.json', compare: ['vault'] });
 
   expect(result).toMatchObject({

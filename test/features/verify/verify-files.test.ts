@@ -37,7 +37,7 @@ test('chain files are sorted into one history, and a gap is reported on the file
 test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
-])('dumps of an app at offset %d and a participant at 224 are %s', async (offset, status, codes) => {
+])('verify rates dumps of an app at offset %d and a participant at 224 as %s', async (offset, status, codes) => {
   await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
   await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 

@@ -24,7 +24,7 @@ const receipts = (notes: Record<string, string>) =>
   >[1];
 
 describe('a payload backup after its chain’s backup', () => {
-  test('a payload backup records the chain backup that finished before it began, not one that finished meanwhile', async () => {
+  test('a private-transaction backup refers to the last chain backup that finished before it began', async () => {
     const fixture = await createHistoryFixture(6);
     await fixture.run('one');
     const { chain } = fixture.node;
@@ -44,7 +44,7 @@ describe('a payload backup after its chain’s backup', () => {
     expect(parseChainCoverageNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
-  test('a payload backup is refused before reading anything if the chain has no backup yet', async () => {
+  test('a private-transaction backup is refused at once if the chain has no backup yet', async () => {
     const take = async () => {
       throw new Error('it has begun');
     };
@@ -61,7 +61,7 @@ describe('which blocks a backup of payloads covers', () => {
     return { vault: fixture.vault, notes };
   }
 
-  test('verify reports which blocks a payload backup covers, if the chain’s history agrees', async () => {
+  test('verify reports which blocks a private-transaction backup covers', async () => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts(notes))).toEqual([
       expect.objectContaining({
@@ -78,14 +78,14 @@ describe('which blocks a backup of payloads covers', () => {
     ['another block of that number', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
     ['another manifest', { 'after-manifest': '0'.repeat(64) }],
     ['no number', { 'covers-to-block': 'many' }],
-  ])('a payload backup fails verification if it names %s', async (_, change) => {
+  ])('a private-transaction backup fails verification if it names %s', async (_, change) => {
     const { vault, notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(vault, receipts({ ...notes, ...change }))).toMatchObject([
       { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },
     ]);
   });
 
-  test('the blocks that a payload backup covers are unknown if the chain’s history is not in the vault', async () => {
+  test('verify cannot tell which blocks a private-transaction backup covers without the chain’s backups', async () => {
     const { notes } = await noted();
     expect(await verifyChainManifestsCitedByReceipts(new MemoryVault(), receipts(notes))).toMatchObject([
       { level: 'unknown', code: 'CHAIN_ABSENT' },

@@ -130,7 +130,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: [] });
   });
 
-  test('a chunk is not reused if it has other recipients, or is missing or truncated', async () => {
+  test('a stored chunk is not reused if it is missing, truncated, or encrypted for other keys', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     await backup(vault, 1, { a: 'aaa' }, 'two');
@@ -152,7 +152,7 @@ describe('a file stored in chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'violated', codes: ['ARTIFACT_MISSING'] });
   });
 
-  test('one failed chunk aborts all others, and none is stored', async () => {
+  test('one failed chunk upload aborts the others, and none is stored', async () => {
     const vault = new MemoryVault();
     const opened = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();
@@ -227,7 +227,7 @@ describe('retention of chunks', () => {
     expect(await read(vault, 2)).toBe('aaay');
   });
 
-  test('retention keeps the chunks of an unfinished run, and all chunks if a list is damaged', async () => {
+  test('retention keeps an unfinished backup’s chunks, and all chunks if a chunk list is damaged', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa' });
     const left = 'sets/toy-1/pieces/2026-11-01T01:00:00Z/1/app-000001.tar.zst.age';

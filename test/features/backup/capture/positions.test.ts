@@ -13,13 +13,13 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
-  test('the position reader returns the protocol’s positions, including unknown ones', async () => {
+  test('reading a database’s ledger position passes on the result unchanged, even if it is unknown', async () => {
     expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
     expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
   });
 
-  test('the position reader refuses a database that clearly belongs to another node', async () => {
+  test('reading a ledger position refuses a database that clearly belongs to another node', async () => {
     const refused = { status: 'refused', reason: 'it is empty' } as const;
     await expect(createValidatingPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
       name: 'WrongDatabase',
@@ -30,7 +30,7 @@ describe('createPositionReader', () => {
     });
   });
 
-  test('the position reader compares the registered id only for roles that have an identity', async () => {
+  test('reading a ledger position skips the node id check for databases that store no id', async () => {
     const app = { component: 'app', role: 'app' };
     expect(await createValidatingPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });

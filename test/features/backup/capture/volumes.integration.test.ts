@@ -27,13 +27,13 @@ function cut(volumes: Readonly<Record<string, ClaimedVolume>>, begun: PendingSna
   return snapshotKubernetesVolumes(new Map(Object.entries(volumes)), { attempt, environment, signal, onBegun });
 }
 
-test('components on one volume share a snapshot', async () => {
+test('databases on one volume share a snapshot', async () => {
   const snapshots = await cut({ participant: on('shared'), sequencer: on('shared') });
   expect(snapshots.get('participant')).toBe(snapshots.get('sequencer'));
   expect((await readdir(join(folder, 'snapshots'))).filter((file) => file.endsWith('.json'))).toHaveLength(1);
 });
 
-test('if one volume is missing, the run knows which snapshots it must delete', async () => {
+test('if one volume is missing, the backup knows which snapshots it must delete', async () => {
   const begun: PendingSnapshot[] = [];
   const cutting = cut({ participant: on('shared'), sequencer: on('missing') }, begun);
   await expect(cutting).rejects.toThrow('"missing" not found');

@@ -69,7 +69,7 @@ describe('a backup with the real steps', () => {
     expect(await manifests(vault)).toHaveLength(1);
   });
 
-  test('a failed run stops all dumps, records the reason, stores no backup, and releases its lease', async () => {
+  test('a failed backup stops all dumps, records the reason, stores nothing, and releases its lock', async () => {
     const failure = new CaptureFailed('pg_dump died', 'Look.');
     const { vault, log, runtime } = fixture(async (component, { signal }) => {
       if (component === 'app') throw failure;

@@ -125,7 +125,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('a reorganization below the last saved block removes those records, and exports the new blocks', async () => {
+  test('after a chain reorganization, the backup marks replaced blocks orphaned and exports the new ones', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -181,7 +181,7 @@ describe('a run over a chain', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('saved blocks are dropped from the history only if the validators agree, not on the monitor node’s word alone', async () => {
+  test('saved blocks are marked orphaned only if the validators agree, not on one node’s word', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
@@ -209,14 +209,14 @@ describe('a run over a chain', () => {
     expect((await it.records()).at(-1)?.end.number).toBe(9);
   });
 
-  test('a node of another chain is refused with a named error', async () => {
+  test('a chain backup refuses a node of another chain, with a named error', async () => {
     const it = await createHistoryFixture(4);
     await it.run('one');
     it.node.chain = await buildToyChain(buildBranch(8, 3));
     await expect(it.run('two')).rejects.toMatchObject({ name: 'AnotherChain' });
   });
 
-  test('a node of another, shorter chain is refused even with the same genesis', async () => {
+  test('a chain backup refuses a node of another, shorter chain even with the same genesis', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     const first = it.node.chain;

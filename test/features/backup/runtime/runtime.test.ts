@@ -112,7 +112,7 @@ describe('a local workflow run', () => {
 });
 
 describe('a step’s input and output', () => {
-  test('a step’s input and output are validated against the step’s schema', async () => {
+  test('a workflow step’s input and output are validated against its schema', async () => {
     const strict = defineStep({
       name: 'a',
       env: [],
@@ -134,7 +134,7 @@ describe('a step’s input and output', () => {
     });
   });
 
-  test('a step’s input and output, and the state, may not exceed 256 KiB', async () => {
+  test('a workflow’s state, and each step’s input and output, may not exceed 256 KiB', async () => {
     const half = 'x'.repeat(140_000);
     const definition = machine('A', {
       A: task('a', { Next: 'B', Catch: catchAll }),
@@ -159,7 +159,7 @@ describe('a step’s input and output', () => {
     expect(calls).toEqual(['b']);
   });
 
-  test('a step’s input and output are limited to JSON values, as on AWS', async () => {
+  test('a workflow step’s input and output are limited to JSON values, as on AWS', async () => {
     const definition = machine('A', { A: task('a', { End: true }) });
     const run = createLocalWorkflowRuntime({
       definition,
@@ -300,7 +300,7 @@ describe('a definition and its steps', () => {
     expect(() => createLocalWorkflowRuntime({ definition, steps: steps(runs) })).toThrow(message);
   });
 
-  test('a workflow is refused if a step has another step’s contract', () => {
+  test('a workflow is refused if a step is registered under another step’s name', () => {
     const run = async () => 1;
     expect(() =>
       createLocalWorkflowRuntime({

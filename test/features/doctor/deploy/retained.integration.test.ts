@@ -62,7 +62,7 @@ async function runCheck(
   return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
 }
 
-test('doctor passes a retained vault of this network, with its keys', async () => {
+test('doctor passes this network’s vault and keys that a deleted stack left behind', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   expect(await runCheck(s3, context(RETAINED))).toEqual([
@@ -71,14 +71,14 @@ test('doctor passes a retained vault of this network, with its keys', async () =
   ]);
 });
 
-test('doctor refuses to adopt another network’s vault, or an empty bucket', async () => {
+test('doctor refuses to reuse another network’s vault, or an empty bucket, for a new stack', async () => {
   const s3 = bucket();
   expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: is empty Correct `aws.retained.bucket`/);
   await s3.vaultOf('other');
   expect((await runCheck(s3, context(RETAINED)))[0]).toMatch(/^fail memory: has no vault of acme, but one of other/);
 });
 
-test('doctor refuses to adopt a vault that was continued in a newer format', async () => {
+test('doctor refuses to reuse a vault that a newer release has written in a newer format', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   vault.objects.set('format-2.json', Buffer.from('{}'));
@@ -87,7 +87,7 @@ test('doctor refuses to adopt a vault that was continued in a newer format', asy
   );
 });
 
-test('before adopting a retained vault, doctor compares its members with those of the config', async () => {
+test('before reusing a deleted stack’s vault, doctor compares its consortium members with the config’s', async () => {
   const s3 = bucket();
   const vault = await s3.vaultOf('acme');
   const registry = { vault, clock: { now: () => new Date(0) }, network: NetworkName.parse('acme'), by: 'a test' };
@@ -120,7 +120,7 @@ test('doctor refuses a KMS key that is pending deletion, and says how to cancel 
   );
 });
 
-test('doctor reports a vault from a deleted stack that the config does not adopt', async () => {
+test('doctor reports a deleted stack’s vault that the config does not reuse', async () => {
   const s3 = bucket();
   expect(await runCheck(s3, context('', NAMED))).toEqual([]);
   await s3.vaultOf('acme');
@@ -129,12 +129,12 @@ test('doctor reports a vault from a deleted stack that the config does not adopt
   ]);
 });
 
-test('secrets from a deleted stack can be adopted without a vault', async () => {
+test('a deleted stack’s secrets can be reused without its vault', async () => {
   const found = await runCheck(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
 
-test('a vault from a deleted stack is also reported if only secrets are adopted', async () => {
+test('doctor reports a deleted stack’s vault even if the config reuses only its secrets', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));
@@ -151,7 +151,7 @@ test('a deployed network’s vault is not reported as left over from a deleted s
   expect(found).toEqual([expect.stringMatching(/^ok acme is deployed already/)]);
 });
 
-test('the check of retained resources is skipped if the user lacks permission', async () => {
+test('doctor skips the check for a deleted stack’s leftovers if the user lacks permission', async () => {
   const denied = () =>
     Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
   const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));

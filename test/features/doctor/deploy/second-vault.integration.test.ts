@@ -31,13 +31,13 @@ async function runCheck(account: string): Promise<string[]> {
 test.each([
   [404, 'ok the name acme-second is free'],
   [403, expect.stringMatching(/^warn acme-second exists, and these credentials may not look at it/)],
-])('the second vault’s bucket check handles HTTP %i', async (status, expected) => {
+])('doctor’s check of the off-site bucket handles HTTP %i', async (status, expected) => {
   s3.plan('HeadBucket', { status, code: '' }, 5);
   s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
   expect(await runCheck('222222222222')).toEqual([expected]);
 });
 
-test('the second vault’s check distinguishes another account’s bucket from the account’s own', async () => {
+test('doctor tells an off-site bucket in another account from one in the expected account', async () => {
   expect(await runCheck('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
   expect(await runCheck('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
 });

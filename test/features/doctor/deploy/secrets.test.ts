@@ -46,7 +46,7 @@ test('a missing secret, and one that is being deleted, are found with their plac
   ]);
 });
 
-test('a secret in another Region or account is refused without a call', async () => {
+test('doctor refuses a secret in another Region or account without calling AWS', async () => {
   const found = await runCheck(arn('db', { region: 'us-east-1' }), arn('rpc', { account: '2' }), () => {
     throw new Error('asked');
   });

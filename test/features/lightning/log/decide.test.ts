@@ -7,7 +7,7 @@ const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0
 const written = (at: number): LogHead => ({ version: at, write: 'written', record: 'written' });
 
 describe('how the replica’s log classifies a write', () => {
-  test('the replica’s log appends only the next version, also when versions wrap around to 0', () => {
+  test('the Lightning replica appends only the next write in sequence, even when the counter wraps to 0', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
@@ -30,19 +30,19 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('sending the same write to the log again changes nothing, even after PRAGMAs', () => {
+  test('resending a write to the Lightning replica changes nothing, even after PRAGMAs', () => {
     const newest = { version: 7, write: 'written', record: 'pragmas' };
     expect(classifyWrite(newest, { version: 7, digest: 'written', isPragmaOnly: false })).toBe('repeat');
     expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');
   });
 
-  test('a write that a snapshot already contains is not appended again', () => {
+  test('the Lightning replica does not append a write that its snapshot already contains', () => {
     const snapshot = { version: 7, write: undefined, record: undefined };
     expect(classifyWrite(snapshot, { version: 7, digest: 'new', isPragmaOnly: false })).toBe('older');
     expect(classifyWrite(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');
   });
 
-  test('an empty replica log accepts only the first write of a new node', () => {
+  test('an empty Lightning replica accepts only the first write of a new node', () => {
     expect(classifyWrite(undefined, { version: 1, digest: 'new', isPragmaOnly: false })).toBe('append');
     expect(classifyWrite(undefined, { version: 2, digest: 'new', isPragmaOnly: false })).toBe('gap');
   });

@@ -13,7 +13,7 @@ const batch = (epoch: number, number: number, text = `${epoch}/${number}`) => {
 const encoded = (...batches: readonly ReturnType<typeof batch>[]) => Buffer.concat(batches.flatMap(encodeBatch));
 
 describe('the batches of a journal', () => {
-  test('journal batches are read as written, and one that is cut off at any byte is ignored', () => {
+  test('the replica’s journal reads back as written, and ignores a batch cut off at any byte', () => {
     const before = encoded(batch(3, 0), batch(3, 1));
     const last = encoded(batch(3, 2, 'x'.repeat(6000)));
     fc.assert(
@@ -27,7 +27,7 @@ describe('the batches of a journal', () => {
     expect(decodeConsecutiveBatches(Buffer.concat([before, last])).batches).toHaveLength(3);
   });
 
-  test('a missing journal batch is detected from the later ones', () => {
+  test('the replica’s journal detects a missing batch of writes from the later ones', () => {
     const whole = encoded(batch(3, 0), batch(3, 1), batch(3, 2));
     whole[4096 + 60] = 0xff;
     expect(decodeConsecutiveBatches(whole)).toEqual({ batches: [batch(3, 0)], beyond: 3 });
@@ -47,7 +47,7 @@ describe('the replica’s journal', () => {
     expect(await here.newest()).toBe(7);
   });
 
-  test('after the journal is damaged, no log is trusted until it is reset', async () => {
+  test('a Lightning replica with a damaged journal keeps refusing to read its write log', async () => {
     using here = new LogFixture();
     await here.write(toyWrites(4));
     const file = join(here.root, 'journal-1');

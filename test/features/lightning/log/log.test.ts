@@ -55,7 +55,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(4);
   });
 
-  test('the write log begins again at version 0 after 2^32 - 1', async () => {
+  test('the write log’s version counter wraps to 0 after 2^32 - 1', async () => {
     using here = new LogFixture();
     await here.write([]);
     writeFileSync(join(here.folder, '1-4294967294.sqlite'), '');

@@ -6,7 +6,7 @@ import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
-test('if an older release’s log has several writes with one version, the last one counts', async () => {
+test('if an older release logged several writes with one version number, the rebuild uses the last', async () => {
   using here = new LogFixture();
   const to = join(here.root, 'rebuilt.sqlite');
   here.writeUnchecked([...toyWrites(2), addsChannel(2, 'instead')]);

@@ -17,13 +17,13 @@ function run(...args: string[]): Total {
   return JSON.parse(stdout) as Total;
 }
 
-test('no injected fault loses an acknowledged change, or brings an old one back', () => {
+test('no injected fault makes the Lightning plugin lose an acknowledged write, or bring an old one back', () => {
   const { restores, faults, harm } = run('--times', '600');
   expect(harm).toEqual({ lost: 0, replayed: 0, older: 0, different: 0, unstopped: 0, twice: 0 });
   expect(Object.keys(faults)).toHaveLength(18);
   expect(restores).toBeGreaterThan(3);
 });
 
-test('control: the fault test detects a plugin that acknowledges too early', () => {
+test('the fault injection test catches a plugin that acknowledges writes too early', () => {
   expect(run('--times', '100', '--careless').harm['lost']).toBeGreaterThan(0);
 });

@@ -5,7 +5,7 @@ import { INVOICE } from '../../../fakes/lightning/statements.ts';
 const CHANGE_BYTES = 30e6;
 
 describe('the memory of the built plugin and its worker', () => {
-  test('the plugin’s memory hardly grows with small changes', async () => {
+  test('the Lightning plugin’s memory hardly grows with small database writes', async () => {
     await using node = await MeasuredNode.start();
     const idle = node.readPluginMemory();
     for (let n = 0; n < 500; n += 1) await node.change(Array.from({ length: 20 }, () => INVOICE));
@@ -14,7 +14,7 @@ describe('the memory of the built plugin and its worker', () => {
     expect(distinct).toBeLessThan(110e6);
   });
 
-  test('the plugin’s memory grows by at most four times a large change, as the replica’s does, and shrinks again', async () => {
+  test('replicating a large Lightning write takes at most four times its size in memory, temporarily', async () => {
     await using node = await MeasuredNode.start();
     const plugin = node.readPluginMemory();
     const replica = node.readReplicaMemory();
@@ -27,7 +27,7 @@ describe('the memory of the built plugin and its worker', () => {
 
   // Repeated, because the peak depends on when the garbage collector runs.
   test.each([10e6, 20e6, 20e6, 20e6])(
-    'the plugin’s memory grows by at most four times a first change of %d bytes',
+    'the Lightning plugin needs at most four times the size of a first write of %d bytes in memory',
     async (bytes) => {
       await using node = await MeasuredNode.start();
       const { resident } = node.readPluginMemory();
@@ -36,7 +36,7 @@ describe('the memory of the built plugin and its worker', () => {
     },
   );
 
-  test('the plugin’s memory grows by at most four times a large change that is spooled', async () => {
+  test('buffering a large Lightning write on disk takes at most four times its size in memory', async () => {
     await using node = await MeasuredNode.start({ maySpool: true });
     await node.killReplica();
     const { resident } = node.readPluginMemory();

@@ -19,7 +19,7 @@ const buildRequest = (params: string): Buffer =>
 const getWrites = ({ params }: { readonly params?: unknown }) => (params as { readonly writes: unknown }).writes;
 
 describe('parsing a large request from lightningd', () => {
-  test('parsing a large request in slices gives the same bytes as parsing it at once', () => {
+  test('parsing a large lightningd request in slices gives the same bytes as parsing it at once', () => {
     const pattern = fc.array(fc.constantFrom(...CHARACTERS), { maxLength: 5 }).map((each) => each.join(''));
     const statements = fc.oneof(
       fc.tuple(pattern, fc.nat(20_000)).map(([text, times]) => [`"${text.repeat(times)}"`]),
@@ -47,7 +47,7 @@ describe('parsing a large request from lightningd', () => {
     ['a string without an end', `"writes":[${LONG},"a]`],
     ['a list without an end', `"writes":[${LONG}`],
     ['an error after the list', `"writes":[${LONG}],"data_version":`],
-  ])('a large request with %s is an error', (_what, params) => {
+  ])('a large lightningd request with %s is an error', (_what, params) => {
     expect(() => parseRequestAndPackStatements(buildRequest(params))).toThrow(/JSON/);
     expect(() => parseRequestWithoutStatements(buildRequest(params))).toThrow(/JSON/);
   });
@@ -57,7 +57,7 @@ describe('parsing a large request from lightningd', () => {
     ['a list among them', `"writes":[${LONG},["a"]]`],
     ['other `writes` before them', `"other":{"writes":[${LONG}]},"writes":["a"]`],
     ['`writes` twice', `"writes":[${LONG}],"writes":["a"]`],
-  ])('a large request with %s is parsed whole', (_what, params) => {
+  ])('a large lightningd request with %s is parsed whole', (_what, params) => {
     expect(parseRequestAndPackStatements(buildRequest(params))).toEqual(parseMessage(buildRequest(params)));
   });
 });

@@ -40,7 +40,7 @@ describe('the Lightning plugin', () => {
   });
   afterEach(() => node.close());
 
-  test('the plugin stores every change on the replica before the database commits it, and before `init`', async () => {
+  test('the Lightning plugin replicates every write before the database commits it, even before `init`', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.pragma('PRAGMA foreign_keys = OFF;');
@@ -51,7 +51,7 @@ describe('the Lightning plugin', () => {
     expect(target.writes[2]?.statements[0]).toBe(INVOICE);
   });
 
-  test('the plugin goes back to waiting when its worker is killed, in any state of the node', async () => {
+  test('the Lightning plugin keeps waiting if its worker is killed, in any state of the node', async () => {
     const kill = async () => {
       const before = workers.length;
       workers.at(-1)?.kill();
@@ -72,7 +72,7 @@ describe('the Lightning plugin', () => {
     expect(node.log).toContainEqual(expect.stringContaining('started again'));
   });
 
-  test('the plugin sends a write again when the worker dies with it, and answers once', async () => {
+  test('the Lightning plugin resends a write if its worker dies, and answers lightningd once', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.isAway = true;
@@ -137,7 +137,7 @@ describe('the Lightning plugin', () => {
     },
   );
 
-  test('the plugin stops a node whose database is older than the replica', async () => {
+  test('the Lightning plugin stops a node whose database is older than the replica', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.writes.push({ version: 2, statements: [INVOICE] }, { version: 3, statements: [INVOICE] });
@@ -147,7 +147,7 @@ describe('the Lightning plugin', () => {
     expect(node.version).toBe(1);
   });
 
-  test('the plugin stops a node that lacks only the newest change, and keeps that change, since a peer may have seen it', async () => {
+  test('the plugin stops a Lightning node that lacks only the newest write, and keeps that write', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.change([INVOICE], true);
@@ -156,7 +156,7 @@ describe('the Lightning plugin', () => {
     expect(target.writes.map(({ statements }) => statements[0])).toEqual([SCHEMA[0], INVOICE]);
   });
 
-  test('the plugin stops the node at a change that no replica accepts, and says how to continue', async () => {
+  test('the Lightning plugin stops the node at a write too large to replicate, and says how to continue', async () => {
     await node.start();
     await node.change(SCHEMA);
     await expect(node.change(Array.from({ length: 200 }, () => INVOICE))).rejects.toThrow(/the plugin ended/);
@@ -165,7 +165,7 @@ describe('the Lightning plugin', () => {
     expect([node.version, target.writes.length]).toEqual([1, 1]);
   });
 
-  test('the plugin refuses changes without SQL statements, which a node on PostgreSQL sends', async () => {
+  test('the Lightning plugin refuses writes without SQL statements, which a node on PostgreSQL sends', async () => {
     const plugin = startPlugin();
     const request = { id: 7, method: 'db_write', params: { data_version: 5, writes: [] } };
     plugin.input.write(JSON.stringify(request));

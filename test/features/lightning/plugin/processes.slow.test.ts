@@ -43,7 +43,7 @@ describe('the plugin, its worker and a replica', () => {
     expect(dumpDatabaseContents(restored)).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('killing the plugin during a change also stops the node, without a commit', async () => {
+  test('killing the Lightning plugin during a write also stops the node, without a commit', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     const worker = await pollUntilDefined(() => plugin.workerId(), 'a worker');
@@ -95,7 +95,7 @@ describe('the plugin, its worker and a replica', () => {
     restored.close();
   });
 
-  test('a node that may run without its replica loses nothing, whichever process is killed', async () => {
+  test('a Lightning node that buffers writes locally loses nothing, whichever process is killed', async () => {
     await using guarded = await GuardedNode.create({ afterSeconds: 1, megabytes: 1 });
     const { node } = await started(guarded);
     await guarded.killReplica();

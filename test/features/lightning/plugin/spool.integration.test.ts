@@ -66,7 +66,7 @@ describe('a node that may run without its replica', () => {
     while (!node.log.some((line) => line.includes(text))) await sleep(1);
   };
 
-  test('without its replica, a node buffers its changes locally, says so, and sends them when the replica is back', async () => {
+  test('a Lightning node buffers writes locally while its replica is down, and sends them later', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await node.pragma('PRAGMA foreign_keys = OFF;');
@@ -80,7 +80,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('a node keeps buffering when its worker is killed, and waits for the replica after its own restart', async () => {
+  test('a Lightning node keeps buffering after a worker crash, but needs its replica after a restart', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     worker.kill();
@@ -96,7 +96,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('a node waits when its local buffer of changes is full', async () => {
+  test('a Lightning node waits when its local write buffer is full', async () => {
     policy = { afterMs: 1, maxBytes: 600 };
     worker.kill();
     await node.change([INVOICE]);
@@ -130,7 +130,7 @@ describe('a node that may run without its replica', () => {
     await changed;
   });
 
-  test('a deleted spool is never recreated: the node keeps running with its replica, but cannot restart', async () => {
+  test('a Lightning node whose write buffer file is deleted keeps running, but cannot restart', async () => {
     rmSync(folder, { recursive: true });
     worker.kill();
     await node.change([INVOICE]);
@@ -161,7 +161,7 @@ describe('a node that may run without its replica', () => {
     await expect(goOn()).rejects.toThrow('restored on another machine');
   });
 
-  test('a node continues with another replica that has its whole database', async () => {
+  test('a Lightning node can switch to another replica that has its whole database', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await node.change([INVOICE]);
@@ -180,7 +180,7 @@ describe('a node that may run without its replica', () => {
     node.kill();
   });
 
-  test('a node is stopped at its start if the vault has a newer database than both node and replica', async () => {
+  test('a Lightning node is stopped at startup if the vault is newer than both it and its replica', async () => {
     node.kill();
     writeVaultVersion(join(replica.folder, 'alice'), 9);
     await node.start();

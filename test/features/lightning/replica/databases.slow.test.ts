@@ -22,7 +22,7 @@ async function until(isTrue: () => Promise<boolean>): Promise<void> {
 }
 
 describe('the databases of a replica', () => {
-  test('the newest state is rebuilt for a restore, and never over an existing file', async () => {
+  test('a Lightning restore rebuilds the newest database, and never overwrites an existing file', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
@@ -34,7 +34,7 @@ describe('the databases of a replica', () => {
     await expect(restore.download(file)).rejects.toMatchObject({ code: 'EEXIST' });
   });
 
-  test('a snapshot replaces old log entries while the node runs, and its newest write can still be sent again', async () => {
+  test('the replica compacts its log while the node runs, and still accepts the last write again', async () => {
     await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const alice = await replica.connect();
     const writes = toyWrites(60);

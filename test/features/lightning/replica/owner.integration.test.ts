@@ -46,7 +46,7 @@ describe('a replica’s copy belongs to one node_id', () => {
     },
   );
 
-  test('another node with a higher lease number cannot lock the owner out of its replica', async () => {
+  test('another Lightning node cannot take over a replica, even with a higher lock number', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));

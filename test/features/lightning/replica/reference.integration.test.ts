@@ -63,7 +63,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('a failed snapshot upload can be retried, and no older state is restored meanwhile', async () => {
+  test('after a failed database upload, the Lightning replica refuses to restore the older state', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);
@@ -90,7 +90,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('a node is not restored if changes from before it switched plugins may exist only in its spool', async () => {
+  test('a Lightning restore is refused if writes from before a plugin switch may exist only on the node', async () => {
     await using here = await withReference();
     const before = await here.replica.connect();
     for (const write of toyWrites(3)) await before.append(write);

@@ -60,7 +60,7 @@ describe('a Lightning replica', () => {
     expect(await (await replica.connect()).newest()).toBe(1);
   });
 
-  test('the replica refuses the old node for good once a restore has taken the lease over', async () => {
+  test('the Lightning replica permanently refuses the old node once it was restored elsewhere', async () => {
     await using replica = await ReplicaFixture.start();
     const old = await replica.connect();
     await old.append(write(1));
@@ -95,7 +95,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ node: 'bob' })).append(write(1));
   });
 
-  test('the replica refuses a restore by an older client, which would ignore the node’s spool', async () => {
+  test('the replica refuses a restore by an older client, which would ignore locally buffered writes', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {

@@ -64,7 +64,7 @@ beforeAll(() => {
 });
 
 describe('a database uploaded to a replica', () => {
-  test('an uploaded database is accepted if it is the newest state, even after a VACUUM', async () => {
+  test('the Lightning replica accepts an uploaded database that is up to date, even after a VACUUM', async () => {
     await using here = await withWrites();
     const file = fileOf('vacuumed');
     copyFileSync(fileOf(NEWEST), file);
@@ -74,7 +74,7 @@ describe('a database uploaded to a replica', () => {
     await here.alice.append(addsChannel(NEWEST + 1));
   });
 
-  test('an uploaded database is refused if it lacks only the newest write, which the replica keeps', async () => {
+  test('the Lightning replica refuses an uploaded database that lacks the newest write', async () => {
     await using here = await withWrites();
     await expect(upload(here.alice, fileOf(NEWEST - 1))).rejects.toMatchObject({
       name: 'WriteRefused',
@@ -100,7 +100,7 @@ describe('a database uploaded to a replica', () => {
     },
   );
 
-  test('an old database file with a newer journal is refused, even with the newest version number', async () => {
+  test('the Lightning replica refuses an old SQLite file with a newer journal, whatever its version', async () => {
     const count = NEWEST - 1;
     await using here = await withWrites(count);
     const file = mixed(NEWEST - 1);
@@ -116,13 +116,13 @@ describe('a database uploaded to a replica', () => {
     expect(database.prepare('SELECT count(*) AS count FROM htlcs').get()).toEqual({ count: 1 });
   });
 
-  test('an uploaded database is accepted if it is newer, because lightningd ran without the plugin', async () => {
+  test('the replica accepts an uploaded database that is newer because lightningd ran without the plugin', async () => {
     await using here = await withWrites(NEWEST - 1);
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);
     expect(await here.alice.newest()).toBe(NEWEST);
   });
 
-  test('an uploaded database is accepted if the log yields no database to compare it with', async () => {
+  test('the Lightning replica accepts an uploaded database if it cannot rebuild its own for comparison', async () => {
     await using here = await withWrites(NEWEST - 1);
     await here.alice.append({ version: NEWEST, statements: ['INSERT INTO nothing VALUES (1)'] });
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);

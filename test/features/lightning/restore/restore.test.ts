@@ -26,7 +26,7 @@ describe('the state that may be restored', () => {
     fc.constant({ away: 'it burns' }),
   );
 
-  test('the restored state is never older than any acknowledged write', () => {
+  test('a restored Lightning database is never older than any acknowledged write', () => {
     const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
     fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
@@ -46,7 +46,7 @@ describe('the state that may be restored', () => {
     );
   });
 
-  test('a restore needs a spool that continues the replica without a gap', () => {
+  test('a Lightning restore refuses a gap between the replica’s writes and the locally buffered ones', () => {
     const reports = (first: number): SourceReport[] => [
       { place: 'replica', newest: 7 },
       { place: 'spool', first, newest: 12 },
@@ -58,7 +58,7 @@ describe('the state that may be restored', () => {
     });
   });
 
-  test('the restored state is correct after the version wraps around to 0', () => {
+  test('a Lightning restore is correct after the version counter wraps around to 0', () => {
     const reports = (replica: number, vault: number): SourceReport[] => [
       { place: 'replica', newest: replica },
       { place: 'vault', newest: vault },
@@ -94,7 +94,7 @@ describe('an interrupted restore', () => {
     return { version, size: 8, sha256 };
   };
 
-  test('an interrupted restore leaves no file, and can be repeated', async () => {
+  test('an interrupted Lightning restore leaves no file, and can be repeated', async () => {
     const cutOff = async (file: string) => {
       writeFileSync(file, 'data');
       throw new TargetAway('the replica has closed the connection', 'Try again.');
@@ -105,7 +105,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(folder)).toEqual(['lightningd.sqlite3']);
   });
 
-  test('an interrupted restore keeps no database that is older than the newest write', async () => {
+  test('an interrupted Lightning restore keeps no database that is older than the newest write', async () => {
     await expect(restore({ download: download(6) })).rejects.toMatchObject({ name: 'OlderState' });
     expect(readdirSync(folder)).toEqual([]);
   });

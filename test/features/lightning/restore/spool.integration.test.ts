@@ -49,7 +49,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     return count;
   };
 
-  test('restoring a node that could run without its replica requires its spool', async () => {
+  test('restoring a Lightning node that could buffer writes locally requires its buffer file', async () => {
     expect(await restore()).toMatchObject({
       kind: 'unknown',
       places: ['spool'],
@@ -59,7 +59,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(existsSync(to())).toBe(false);
   });
 
-  test('a restore includes changes that only the spool had, and can be repeated', async () => {
+  test('a Lightning restore includes writes that were only buffered locally, and can be repeated', async () => {
     spool(STORED + 1, STORED + 2);
     bringSpool();
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 2 });
@@ -68,7 +68,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 3 });
   });
 
-  test('a restore accepts a spool that has the replica’s missing changes, and refuses one that ends earlier', async () => {
+  test('a Lightning restore accepts a buffer file with all writes the replica lacks, but no shorter one', async () => {
     await (await replica.connect({ lease: 0 })).report({ version: STORED + 2 });
     spool(STORED + 1);
     bringSpool();
@@ -81,13 +81,13 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2 });
   });
 
-  test('a restore uses the replica’s state if the spool is empty', async () => {
+  test('a Lightning restore uses the replica’s database if the local write buffer is empty', async () => {
     spool();
     bringSpool();
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED });
   });
 
-  test('a restore refuses a spool that does not follow the replica, or is damaged', async () => {
+  test('a Lightning restore refuses a buffer file that is damaged or does not continue the replica', async () => {
     spool(STORED + 2);
     bringSpool();
     const copy = getSpoolFolder(dirname(to()), 'alice');

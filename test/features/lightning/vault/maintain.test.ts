@@ -107,7 +107,7 @@ async function versionIn(vault: MemoryVault, base: number): Promise<number> {
 }
 
 describe('the entries in a vault', () => {
-  test('vault entries are re-read on a schedule: new ones at once, and all others within 30 checks', async () => {
+  test('Lightning backup files are verified: new ones at once, all others within 30 scheduled checks', async () => {
     using shipped = new Shipped();
     await shipped.write(1, 40);
     const key = (n: number) => getLightningKey('alice', n);
@@ -124,7 +124,7 @@ describe('the entries in a vault', () => {
   test.each([
     ['damaged', /alice\/00000003.entry cannot be trusted/],
     ['missing', /entry 3 is missing/],
-  ])('vault entries that are %s are reported, and the whole state is uploaded again', async (what, message) => {
+  ])('Lightning backup files that are %s are reported, and the database is reuploaded', async (what, message) => {
     using shipped = new Shipped();
     await shipped.write(1, 5);
     const key = getLightningKey('alice', 3);
@@ -146,7 +146,7 @@ describe('the entries in a vault', () => {
     ['its payload has changed', 5, (bytes: Uint8Array) => bytes.subarray(0, -1)],
     ['its signature is wrong', 5, (bytes: Uint8Array) => Buffer.from(bytes).fill('1', 19, 20)],
     ['its format is invalid', 1, () => new Uint8Array()],
-  ])('uploads continue after a restart if the newest entry is damaged: %s', async (message, last, damage) => {
+  ])('Lightning uploads resume after a restart despite a damaged last file: %s', async (message, last, damage) => {
     using shipped = new Shipped();
     await shipped.write(1, last);
     const key = getLightningKey('alice', last);
@@ -160,7 +160,7 @@ describe('the entries in a vault', () => {
     expect(shipped.warnings).toHaveLength(2);
   });
 
-  test('vault entries are not repaired from a rolled-back replica, or by another replica', async () => {
+  test('Lightning backup files are not repaired from a rolled-back replica, or by another replica', async () => {
     using shipped = new Shipped();
     using older = new Shipped();
     await shipped.write(1, 5);

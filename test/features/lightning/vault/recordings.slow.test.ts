@@ -50,7 +50,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
     },
   );
 
-  test('a synchronous vault rebuilds the real database on a new machine', async () => {
+  test('a real Lightning database replicated straight to a vault is rebuilt on a new machine', async () => {
     await using machines = await MachinesFixture.in(folder, new MemoryVault());
     const old = await machines.start('old');
     for (const write of committedWrites('d-B')) await old.append(write);

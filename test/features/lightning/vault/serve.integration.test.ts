@@ -56,7 +56,7 @@ const states = (from: number, to: number): string[] =>
   Array.from({ length: to - from + 1 }, (_, at) => `it's; -- state\n${from + at}`);
 
 describe('a vault that the node writes to synchronously', () => {
-  test('a synchronous vault has every acknowledged write, and locks the old machine out after a restore', async () => {
+  test('a vault keeps every synchronous Lightning write, and a restore locks the old machine out', async () => {
     const old = await machines.start('old');
     for (const write of toyWrites(5)) await old.append(write);
     const fresh = await machines.restore('new');
@@ -86,7 +86,7 @@ describe('a vault that the node writes to synchronously', () => {
   });
 
   test.each(['before', 'after'] as const)(
-    'a vault that fails %s storing a write acknowledges none, and loses none',
+    'if the vault fails %s storing a Lightning write, the write is neither acknowledged nor lost',
     async (when) => {
       const old = await machines.start('old');
       for (const write of toyWrites(3)) await old.append(write);
@@ -103,7 +103,7 @@ describe('a vault that the node writes to synchronously', () => {
     },
   );
 
-  test('a synchronous vault restores the newest state after a snapshot, and while one is partly uploaded', async () => {
+  test('a Lightning restore from a vault gets the newest state, during and after a full database upload', async () => {
     const first = await machines.start('old', { compactAt: 2_000 });
     for (const write of toyWrites(12)) await first.append(write);
     while ((await first.status()).compactedAt === undefined) await sleep(10);
@@ -123,7 +123,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(machines.warnings).toEqual([]);
   });
 
-  test('a synchronous vault accepts an existing database, and continues from it', async () => {
+  test('replication straight to a vault can start from an existing Lightning database', async () => {
     const old = await machines.start('old');
     const file = join(folder, 'own.sqlite3');
     const database = new DatabaseSync(file);
@@ -136,7 +136,7 @@ describe('a vault that the node writes to synchronously', () => {
     await expect(fresh.upload(file)).rejects.toMatchObject({ name: 'WriteRefused' });
   });
 
-  test('after a gap in the vault, restoring the older state on a new machine is refused until a snapshot', async () => {
+  test('a Lightning restore is refused if the vault missed writes, until the database is uploaded again', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await expect(first.append(addsChannel(8))).rejects.toThrow('without the plugin');
@@ -155,14 +155,14 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(await machines.restore('new'), 'restored')).toEqual(states(2, 8));
   });
 
-  test('a vault restores nothing without a decryption key, or if the node never wrote to it synchronously', async () => {
+  test('a Lightning restore from a vault needs a decryption key and synchronous replication', async () => {
     await expect(machines.restore('new')).rejects.toMatchObject({ name: 'NothingToRecover' });
     const old = await machines.start('old');
     await old.append(toyWrites(1)[0] ?? addsChannel(1));
     await expect(machines.start('new')).rejects.toMatchObject({ remedy: expect.stringContaining('--identity') });
   });
 
-  test('a synchronous vault is not reset if it is empty after a restart, until the operator abandons it', async () => {
+  test('Lightning writes are refused if the vault is suddenly empty, until the operator starts over', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await machines.stop('old');

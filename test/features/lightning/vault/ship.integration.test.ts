@@ -63,7 +63,7 @@ async function statesIn(vault: MemoryVault): Promise<unknown[]> {
 }
 
 describe('a vault beside a replica', () => {
-  test('a replica’s vault receives every acknowledged change, and restores the same database', async () => {
+  test('a Lightning replica uploads every acknowledged write, and the vault restores the same database', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     expect(await uploadNextEntry(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();
@@ -80,7 +80,7 @@ describe('a vault beside a replica', () => {
     ]);
   });
 
-  test('a replica’s vault starts over with each snapshot of the replica', async () => {
+  test('after compacting its log, a Lightning replica uploads a new full database to the vault', async () => {
     await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const vault = new MemoryVault();
     const alice = await replica.connect();
@@ -94,7 +94,7 @@ describe('a vault beside a replica', () => {
     expect(await statesIn(vault)).toEqual(writes.slice(1).map(({ version }) => `it's; -- state\n${version}`));
   });
 
-  test('a replica’s vault stores nothing unencrypted, and detects any changed byte', async () => {
+  test('a Lightning replica’s uploads are all encrypted, and any changed byte is detected', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();
     const alice = await replica.connect();
@@ -113,7 +113,7 @@ describe('a vault beside a replica', () => {
     }
   });
 
-  test('a replica’s vault accepts nothing from a second uploader, or from a rolled-back replica', async () => {
+  test('a Lightning node’s vault accepts nothing from a second uploader, or from a rolled-back replica', async () => {
     await using replica = await ReplicaFixture.start();
     await using older = await ReplicaFixture.start();
     const vault = new MemoryVault();
@@ -131,7 +131,7 @@ describe('a vault beside a replica', () => {
 });
 
 describe('an old state exported for reading', () => {
-  test('an old state exported for reading has its tables renamed, so that lightningd cannot run on it', () => {
+  test('an old Lightning database exported for reading has its tables renamed, so lightningd cannot run on it', () => {
     const file = join(folder, 'readable.sqlite3');
     const database = new DatabaseSync(file);
     database.exec('CREATE TABLE vars (a); CREATE TABLE channels (id INTEGER PRIMARY KEY)');

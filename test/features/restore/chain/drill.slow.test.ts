@@ -99,7 +99,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(await readdir(dir)).toEqual([]);
   });
 
-  test('the plan’s commands, run by hand, restore the same chain as restore apply', async () => {
+  test('a restore plan’s commands, run by hand, restore the same chain as restore apply', async () => {
     const cwd = folder.path;
     await writeFile(join(cwd, 'public-key.pem'), keys.publicKey);
     const flags = ['--vault', fileURLToPath(packed.url), '--public-key', 'public-key.pem', '--genesis', 'genesis.json'];
@@ -161,7 +161,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 });
 
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
-  test('all nodes agree on the chain, which is exported and restored to the same head and state root', async () => {
+  test('a multi-node Clique chain is exported and restored to the same head and state root', async () => {
     await using folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
     const network = await startClique(binary, folder.path);

@@ -48,7 +48,7 @@ test.each([
   [10, true],
   [11, false],
 ])(
-  'reading the history as of run %i gives the records of that time (abandoned branch: %s)',
+  'a chain’s history as of backup %i lists the files of that time (abandoned branch: %s)',
   async (seq, isEarlierBranch) => {
     const expected = await readHistory(original, node, seq);
     expect(await read(original, seq)).toEqual({
@@ -61,7 +61,7 @@ test.each([
   },
 );
 
-test('a damaged later manifest also blocks restoring an earlier run', async () => {
+test('a damaged later manifest also blocks restoring an earlier chain backup', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 10), Buffer.from('{}'));
   await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);

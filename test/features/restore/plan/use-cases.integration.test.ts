@@ -78,7 +78,7 @@ describe('planRestore', () => {
     expect(await readFile(join(cwd, 'restore-bank-2.md'), 'utf8')).toContain('restore-bank-2.json --fenced --undo');
   });
 
-  test('planRestore writes a network plan with the plans of its nodes, and never into an existing folder', async () => {
+  test('planRestore writes restore plans for a network and its nodes, and never into an existing folder', async () => {
     const request = { lost: ['bank'], out: 'plans' };
     expect(await plan(await loadContext(), request)).toMatchObject({
       kind: 'network',
@@ -131,7 +131,7 @@ describe('checkRestore', () => {
     assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
   });
 
-  test('restore check fails a failover to an address that the config lacks, and repeats its follow-up steps', async () => {
+  test('restore check does not pass a failover whose new address is missing from the config', async () => {
     const to = 'postgres://standby.invalid:5432/app';
     const failover: FailoverPlan = {
       format: 'ledgerhold/failover-plan/1',

@@ -41,7 +41,7 @@ const detached = (volume?: object) =>
   commands(['participant'], volume).flatMap((run) => /detach-volume --volume-id (\S+)/.exec(run)?.[1] ?? [])[0];
 
 test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
-  'no volume is replaced before all snapshots were checked: %j',
+  'no volume is replaced during a restore before all snapshots were checked: %j',
   (components) => {
     const runs = commands(components).filter((run) => !run.startsWith('#'));
     const isLook = (run: string) => /^get |get volumesnapshot |wait snapshot-completed/.test(run);
@@ -50,7 +50,7 @@ test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
   },
 );
 
-test('the volume in use is detached, even if a restore has replaced the backed-up one', () => {
+test('a restore detaches the volume now in use, even if it is not the one that was backed up', () => {
   expect(detached({ ebs: 'vol-0000000b', region })).toBe('vol-0000000b');
 });
 
@@ -58,6 +58,6 @@ test.each([
   ['no config is there', undefined],
   ['the node has moved to another Region', { ebs: 'vol-0000000b', region: 'eu-west-1' }],
   ['the node has moved to Kubernetes', { claim: 'data', namespace: 'canton' }],
-])('the backed-up volume is detached if %s', (_, volume) => {
+])('a restore detaches the backed-up volume if %s', (_, volume) => {
   expect(detached(volume)).toBe(captured.id);
 });
