@@ -119,7 +119,7 @@ nodes:
     await rm(folder, { recursive: true });
   });
 
-  test('a snapshot is refused until the pod has the permissions, a snapshot class and a mounted claim', async () => {
+  test('a Kubernetes snapshot is refused without RBAC rights, a snapshot class and a mounted PVC', async () => {
     await expectRefusal('(Forbidden)');
     await install({ rbac: { snapshots: true } });
     const defineClass = (driver: string) => ({
@@ -138,7 +138,7 @@ nodes:
     expect(await listSnapshots()).toEqual([]);
   });
 
-  test('takes and prunes snapshots, and with `rbac.restore` replaces the claim from one', async () => {
+  test('a pod takes and prunes volume snapshots, and with `rbac.restore` restores its PVC from one', async () => {
     await create({
       apiVersion: SNAPSHOTS,
       kind: 'VolumeSnapshotContent',

@@ -93,12 +93,12 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     );
   });
 
-  test('gives the pod a token only with `rbac.snapshots`', () => {
+  test('the Helm chart mounts a service account token only with `rbac.snapshots`', () => {
     expect(JSON.stringify(findResource(resources, 'Deployment'))).toContain('"automountServiceAccountToken":true');
     expect(JSON.stringify(renderChart({ config: 'network: acme' }))).not.toMatch(/Token":true|Role/);
   });
 
-  test('lets the pod delete claims only with `rbac.restore`, and only while a Job replaces them', () => {
+  test('the Helm chart lets the pod delete PVCs only during a restore, and only with `rbac.restore`', () => {
     const mayDelete = (restore: boolean, args: string[]) =>
       JSON.stringify(renderChart({ config: 'a: b', rbac: { snapshots: true, restore }, restore: { args } })).includes(
         '["create","delete"]',
@@ -107,7 +107,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect([mayDelete(true, args), mayDelete(false, args), mayDelete(true, [])]).toEqual([true, false, false]);
   });
 
-  test.each(['# volume:', 'volume:'])('its values for Splice give a valid config with "%s"', async (volume) => {
+  test.each(['# volume:', 'volume:'])('the chart’s Splice values give a valid config with "%s"', async (volume) => {
     const text = read(`${CHART}/values-splice.yaml`)
       .replace('age1-put-your-recipient-here', (await generateAgeIdentity()).recipient)
       .replaceAll('put-your-', '')
@@ -116,14 +116,14 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(parseConfig('ledgerhold.yaml', config).nodes).toMatchObject([{ protocol: 'splice' }]);
   });
 
-  test('stops serve during a restore, and gives serve no decryption key', () => {
+  test('the Helm chart stops the backup service during a restore, and gives it no decryption key', () => {
     const deployment = findResource(resources, 'Deployment');
     expect(deployment.spec?.replicas).toBe(0);
     expect(JSON.stringify(deployment)).not.toContain('identity');
     expect(renderChart({ config: 'network: acme' }).map(({ kind }) => kind)).not.toContain('Job');
   });
 
-  test('routes console.url to the console, and opens no console port without it', () => {
+  test('the Helm chart routes console.url to the web console, and otherwise opens no console port', () => {
     expect(findResource(resources, 'Ingress').spec).toMatchObject({
       tls: [{ hosts: ['tools.example.test'] }],
       rules: [

@@ -79,7 +79,7 @@ function defineTests() {
   const restore = (...args: string[]) =>
     waitForResult(startPod(cluster, renderChart({ ...values, restore: { args, identitySecret: 'identity' } }), 'Job'));
 
-  test('serve backs up a validator, not as root, and ends on SIGTERM', async () => {
+  test('`serve` backs up a validator in a pod as a non-root user, and exits on SIGTERM', async () => {
     expect(await serveUntilRestorable()).toContainEqual(
       expect.objectContaining({
         node: 'validator-1',
@@ -89,7 +89,7 @@ function defineTests() {
     expect((await stat(join(cluster.folder, 'backup-ledgerhold/vault'))).uid).toBe(1000);
   });
 
-  test('doctor passes in the pod', async () => {
+  test('the `doctor` command passes in the Helm chart’s pod', async () => {
     const doctor = startPod(cluster, renderChart(values), 'Deployment', ['doctor', '--json']);
     expect(await waitForResult(doctor)).toMatchObject({ status: 0, json: { ok: true } });
   });
@@ -103,7 +103,7 @@ function defineTests() {
     });
   });
 
-  test('a restarted serve pod finds the same state folder', async () => {
+  test('a restarted `serve` pod finds the same state folder', async () => {
     await serveUntilRestorable();
     expect((await listClaim()).filter((name) => name.startsWith('acme-'))).toHaveLength(1);
   });

@@ -32,7 +32,7 @@ describeWithPrograms(['promtool'], 'the rules', () => {
   });
   const assessed = (network: string) => `assessment_timestamp_seconds{network="${network}"}`;
 
-  test('alerts fire for each alarm of serve, and when serve hangs or is gone', async () => {
+  test('Prometheus alerts fire for each alarm of `serve`, and when `serve` hangs or is gone', async () => {
     const alarms = listRules().flatMap(({ expr, labels }) => (expr.includes('alarm_raised') ? [labels.alarm] : []));
     const tests = [
       ...alarms.map((alarm) => {
@@ -118,14 +118,14 @@ function defineScrapeTests() {
     await fixture.stop();
   });
 
-  test('Prometheus fires an alert for the failed run, while serve stays live', async () => {
+  test('Prometheus fires an alert for a failed backup, while `serve` keeps running', async () => {
     const { metric } = await waitForSeries('ALERTS{alertname="LedgerholdRunFailed", alertstate="firing"}');
     expect(metric).toMatchObject({ network: 'acme', subject: 'broken', severity: 'warning' });
     expect(await query('ALERTS{subject="validator-1"}')).toEqual([]);
     expect((await fetch(`http://${target}/healthz`)).status).toBe(200);
   });
 
-  test('the metrics pass promtool', async () => {
+  test('the metrics of `serve` pass promtool', async () => {
     const text = await (await fetch(`http://${target}/metrics`)).text();
     expect(text).toContain('ledgerhold_runs_total{network="acme",node="validator-1",result="sealed"}');
     expect(runProgram(['promtool', 'check', 'metrics'], text)).toBe('');

@@ -41,7 +41,7 @@ async function copyIn(folder: string): Promise<string> {
 }
 
 describe('the manual procedures in the docs', () => {
-  test('the documented steps verify a member’s copy with openssl and sha256sum, and find changed files', async () => {
+  test('the documented openssl steps verify a consortium member’s files, and detect changes', async () => {
     await using it = await delivered();
     const copy = await copyIn(join(it.cwd, 'bank-b'));
     const check = (key = join(it.cwd, 'public-key.pem')) =>
@@ -69,7 +69,7 @@ describe('the manual procedures in the docs', () => {
     await expect(check(stranger)).rejects.toThrow();
   });
 
-  test('the documented steps sort a history’s files by block number', async () => {
+  test('the documented steps sort exported chain files by block number', async () => {
     await using it = await delivered();
     const { stdout } = await pasted('protocols/ethereum.md', 'sort -n', join(it.cwd, 'vault/chain/consortium'));
     const files = stdout.trim().split('\n');
@@ -79,7 +79,7 @@ describe('the manual procedures in the docs', () => {
     expect(verified.json()).toMatchObject({ code: 'PROVEN', blocks: 90 });
   });
 
-  test('the documented steps turn a member’s copy into a vault, in which the chain’s backups continue', async () => {
+  test('the documented steps turn a consortium member’s files into a vault in which backups continue', async () => {
     await using it = await delivered();
     await cp(await copyIn(join(it.cwd, 'bank-b')), join(it.cwd, 'new-vault'), { recursive: true });
     const door = ['--vault', 'new-vault', '--public-key', 'public-key.pem'];

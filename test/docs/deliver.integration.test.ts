@@ -58,7 +58,7 @@ describe('the IAM role described in docs/deliver.md', () => {
     ['s3:GetObject', 'arn:aws:s3:::acme-vault/keys/x.pem', US],
     ['s3:GetObject', 'arn:aws:s3:::acme-vault/format.json', US],
     ['s3:ListBucket', 'arn:aws:s3:::acme-vault', US],
-  ])('the documented delivery role may %s %s', async (action, resource, owner) => {
+  ])('the documented IAM role for uploads to members may %s %s', async (action, resource, owner) => {
     expect(await allows(action, resource, owner)).toBe(true);
   });
 
@@ -69,11 +69,11 @@ describe('the IAM role described in docs/deliver.md', () => {
     ['s3:PutObject', 'arn:aws:s3:::acme-vault/chain/x', US],
     ['s3:GetObject', 'arn:aws:s3:::acme-vault/sets/x', US],
     ['kms:Decrypt', `arn:aws:kms:eu-west-1:${US}:key/ours`, US],
-  ])('the documented delivery role may not %s %s of %s', async (action, resource, owner) => {
+  ])('the documented IAM role for uploads to members may not %s %s of %s', async (action, resource, owner) => {
     expect(await allows(action, resource, owner)).toBe(false);
   });
 
-  test('the documented delivery role trusts one principal, not a whole account', () => {
+  test('the documented IAM role for uploads to members trusts one principal, not a whole account', () => {
     expect(policyCalled('trust').Statement).toEqual([
       { Effect: 'Allow', Principal: { AWS: expect.stringMatching(/:role\//) }, Action: 'sts:AssumeRole' },
     ]);

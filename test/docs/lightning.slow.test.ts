@@ -148,7 +148,7 @@ test('the Lightning guide’s commands replicate a node, restore it after a loss
   second.close();
 });
 
-test('the Lightning guide’s commands restore a node that ran without its replica, using its spool', async () => {
+test('the Lightning guide’s commands restore a node from changes queued while its replica was down', async () => {
   const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf('Install');
   const before = await startReplica(
     replica.replace('PIN', found(await type('first', setUp), /shop=([0-9a-f]{64})/)),
@@ -234,7 +234,7 @@ async function readVaultCommands(section: string): Promise<string[]> {
     .map((line) => line.replace(/s3:\/\/\S+/, join(folder, 'vault')).replace('age1…', recipient));
 }
 
-test('the Lightning guide’s commands upload the records and read them back', async () => {
+test('the Lightning guide’s commands upload a node’s payment records off-site and read them back', async () => {
   const [ship = '', records = ''] = await readVaultCommands('Keep an off-site copy of the records');
   await replicateOnePayment(commandsOf('Install')[1] ?? '');
   await type('second', `${ship} --once`);

@@ -45,7 +45,7 @@ const rows = (): string[] =>
     .map(([, name = '']) => name)
     .sort();
 
-test('docs/member-faults.md lists every member fault exactly once', () => {
+test('docs/member-faults.md lists every error that a consortium member can see, exactly once', () => {
   expect(names().length).toBeGreaterThan(20);
   expect(rows()).toEqual(names());
 });

@@ -8,7 +8,7 @@ const rows = PAGE.split('\n').filter((line) => line.startsWith('| `'));
 const namesIn = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].flatMap(([, name]) => name ?? []);
 
 test.each(protocols.map((protocol) => [protocol.name, protocol] as const))(
-  'the format page gives the roles, order and invariants of %s',
+  'the vault format spec lists the components, backup order and consistency rules of %s',
   (name, { roles, order, laws }) => {
     const [, , own = '', ordered = ''] = rows.find((row) => row.startsWith(`| \`${name}\` | `))?.split('|') ?? [];
     expect(namesIn(own).toSorted()).toEqual(Object.keys(roles).toSorted());

@@ -53,6 +53,6 @@ test.each([
   ['DeleteSnapshot', SNAPSHOT, {}],
   ['DeleteSnapshot', SNAPSHOT, { 'aws:ResourceTag/ledgerhold:network': 'other' }],
   ['DeleteVolume', VOLUME, {}],
-])('the policy does not allow ec2:%s of %s with %j', async (action, resource, context) => {
+])('the documented IAM policy denies ec2:%s of %s with %j', async (action, resource, context) => {
   expect(await isAllowed(action, resource, context as Record<string, string>)).toBe(false);
 });

@@ -22,7 +22,7 @@ describeWithEmulator('ministack', 'the example app that defines its databases in
   });
   afterAll(() => ministack?.stop());
 
-  test('the stack’s name is enough to back up and check the node', async () => {
+  test('`backup` and `status` work with only a CloudFormation stack name, without a config file', async () => {
     expect(await run('--stack', 'Ledger', 'backup')).toMatchObject({ ok: true });
     const { assessment } = await run('--stack', 'Ledger', 'status');
     expect(assessment.recovery).toMatchObject([{ node: 'canton-1', restorable: 'yes', backup: 'canton-1/1' }]);
@@ -51,7 +51,7 @@ describeWithEmulator('ministack', 'the example app that defines its databases in
     ]);
   });
 
-  test('a stack without a config, or of another name, is refused', async () => {
+  test('`--stack` refuses a stack that does not exist or publishes no config', async () => {
     for (const name of ['CDKToolkit', 'Legder'])
       expect(await run('--stack', name, 'status')).toMatchObject({ error: { name: 'NoStackConfig' } });
   });

@@ -31,7 +31,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(await fixture.lacking(member)).toEqual([]);
   };
 
-  test('the state machine checks new members and fills their buckets, which then verify', async () => {
+  test('the upload workflow checks new consortium members’ buckets, and uploads files that verify', async () => {
     await fixture.join('bank-a');
     expect(await fixture.lacking('bank-a')).not.toEqual([]);
     expect(await fixture.deliver()).toEqual({ status: 'SUCCEEDED' });
@@ -45,7 +45,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(receipts.filter((key) => key.endsWith('.json')).length).toBeGreaterThan(0);
   });
 
-  test('the schedule starts a delivery', async () => {
+  test('the EventBridge schedule starts the uploads to consortium members', async () => {
     await fixture.join('bank-b');
     const before = (await fixture.starts()).length;
     await fixture.setHourly('ENABLED', 'rate(1 minute)');
@@ -57,7 +57,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect((await fixture.starts()).length).toBeGreaterThan(before);
   });
 
-  test('a finished chain backup on AWS starts the delivery, and the member receives it', async () => {
+  test('a finished chain backup on AWS is uploaded to a consortium member’s bucket automatically', async () => {
     await joined('bank-c');
     expect(await seal()).toEqual({ status: 'SUCCEEDED' });
     await pollUntilDefined(() => isWhole('bank-c'), 'a delivery after a seal', 200);
@@ -65,7 +65,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(await verified('bank-c')).toMatchObject({ status: 0, json: { ok: true } });
   });
 
-  test('a disabled or suspended member gets the missed backups only once it is back', async () => {
+  test('a disabled or suspended consortium member gets its missed backups only once it is re-enabled', async () => {
     await joined('bank-d');
     await joined('bank-e');
     await fixture.act('bank-d', { what: 'set', environmentBackupTarget: false });
@@ -80,7 +80,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     for (const member of ['bank-d', 'bank-e']) expect(await fixture.lacking(member)).toEqual([]);
   });
 
-  test('a bucket without the required policy gets no files, and the error says what it allows', async () => {
+  test('a member’s bucket with the wrong policy gets no files, and the error says what it allows', async () => {
     await fixture.join('bank-f', { policy: false });
     expect(await fixture.deliver()).toEqual({ status: 'SUCCEEDED' });
     const { state, check } = (await fixture.member('bank-f')) ?? {};
@@ -97,7 +97,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     ['DeliverMember', 'sts:AssumeRole', 'DeliveryRoleUnusable', 'bank-i'],
     ['DeliverMember', 's3:PutObject', 'VaultUnavailable', 'bank-j'],
     ['DeliverMember', 'kms:Sign', 'KmsKeyUnusable', 'bank-k'],
-  ])('removing one grant fails the delivery with a named error: %s may not %s', async (role, action, name, member) => {
+  ])('a missing IAM permission fails the upload to a member: %s may not %s', async (role, action, name, member) => {
     await fixture.join(member);
     const grantAgain = await fixture.withhold(role, action);
     try {

@@ -81,7 +81,7 @@ describe('npm run demo:aws refuses to start', () => {
     expect(result).toMatchObject({ status: 2, stderr: expect.stringMatching(/is in use\n.*leave out --port/) });
   });
 
-  test('the AWS demo refuses to start the console if no demo is kept', async () => {
+  test('the AWS demo refuses to open the console unless a demo was left running', async () => {
     const result = await waitForResult(start(['--console']));
     expect(result).toMatchObject({ status: 2, stderr: expect.stringContaining('-- --keep') });
   });
@@ -126,7 +126,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     const runOnVault = (...args: string[]) =>
       run(...args, '--vault', deployment.vault, '--public-key', deployment.publicKey);
 
-    test('the AWS demo prints all parts on one screen, with room for the 4 lines of npm', () => {
+    test('the AWS demo’s output fits on one screen, including npm’s 4 lines', () => {
       const lines = result.stdout.trimEnd().split('\n');
       expect(lines.length).toBeLessThanOrEqual(20);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
@@ -142,12 +142,12 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(await waitForResult(child)).toMatchObject({ status: 0, stdout: expect.stringContaining('is running') });
     });
 
-    test('only one demo can be kept at a time', async () => {
+    test('only one AWS demo can be left running at a time', async () => {
       const second = await waitForResult(start(['--keep']));
       expect(second).toMatchObject({ status: 2, stderr: expect.stringContaining('-- --stop') });
     });
 
-    test('a scheduled call stores a report that verifies', async () => {
+    test('the AWS demo’s scheduled Lambda stores a report whose integrity check passes', async () => {
       const schedule = (await listSchedules({ connection })).find(({ Target }) => Target.Input === '{"last":"day"}');
       const answer = await new LambdaClient(connection).send(
         new InvokeCommand({ FunctionName: schedule?.Target.Arn, Payload: schedule?.Target.Input ?? '' }),
@@ -161,7 +161,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect((await runOnVault('verify')).json).toMatchObject({ code: 'PROVEN', findings: [] });
     });
 
-    test('the AWS demo lets the member list its files, and notice a loss', async () => {
+    test('in the AWS demo, a consortium member lists its files and detects a deleted one', async () => {
       expect((await run('member', 'files')).json).toMatchObject({ chains: [{ files: [{ lastBlock: 28 }] }] });
       const Key = 'ledgerhold/demo/bank-a/chain/consortium/manifests/00000001.json';
       await s3.send(new DeleteObjectCommand({ Bucket: 'bank-a-chain', Key }));
@@ -176,7 +176,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         return Contents.filter(({ Key = '' }) => /chain\/consortium\/manifests\/\d+\.json$/.test(Key)).length;
       }
 
-      test('the second member registers, gets the earlier files, verifies them and stops', async () => {
+      test('a new member registers in the web console, gets earlier files, verifies them and opts out', async () => {
         const args = ['--member', 'bank-b', '--public-key', deployment.publicKey, '--allow-actions'];
         await using program = await startConsoleProgram(args, deployment);
         await using view = await openConsolePage(getBrowser(), program);

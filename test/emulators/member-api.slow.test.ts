@@ -81,7 +81,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     return { status: answer.statusCode, text: Buffer.concat(await Array.fromAsync(answer)).toString() };
   };
 
-  test('a member is registered in the vault as the principal that AWS authenticated', async () => {
+  test('the API registers a consortium member as the principal that AWS authenticated', async () => {
     const ann = await user('ann', ['members/*']);
     const put = await call(ann, 'PUT', '/members/bank-a/destination', BUCKET);
     const by = `arn:aws:iam::${ACCOUNT}:user/ann`;
@@ -103,7 +103,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     expect(back).toMatchObject({ status: 200, json: { state: 'invited', n: 3 } });
   });
 
-  test('no member can act for another, whatever IAM allows', async () => {
+  test('no consortium member can call the API for another, whatever IAM allows', async () => {
     const bob = await user('bob', ['*']);
     const refused = { status: 403, json: { error: { name: 'NotYourMember' } } };
     expect(await call(bob, 'PUT', '/members/bank-b/destination', BUCKET)).toMatchObject(refused);
@@ -123,7 +123,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     expect((await call(olga, 'GET', '/nodes/consortium/backup')).json).toMatchObject({ enabled: true, version: 1 });
   });
 
-  test('the operator can list and download a chain’s history, and members cannot use that route', async () => {
+  test('only the operator can list and download a chain’s backups through the operator’s API route', async () => {
     const eve = await user('eva', ['members/*']);
     const omar = await user('omar', ['nodes/*']);
     const { vault, close } = await opened();

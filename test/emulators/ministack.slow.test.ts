@@ -32,7 +32,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     await network?.[Symbol.asyncDispose]();
   });
 
-  test('a run snapshots the databases in order and stores a backup that verifies offline', async () => {
+  test('a backup on AWS snapshots the databases in order, and verifies offline', async () => {
     expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     const { DBSnapshots = [] } = await network.rds.send(new DescribeDBSnapshotsCommand({ SnapshotType: 'manual' }));
     expect(DBSnapshots.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier).toSorted()).toEqual([
@@ -43,14 +43,14 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await verifyFolderCopy(network)).toMatchObject({ status: 0, json: { ok: true } });
   });
 
-  test('a second run for the same scheduled time changes nothing, nor does retention', async () => {
+  test('repeating a backup for the same scheduled time changes nothing, nor does running retention', async () => {
     const before = await listVaultKeys(network);
     expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     expect(await network.retain()).toMatchObject({ status: 'SUCCEEDED' });
     expect(await listVaultKeys(network)).toEqual(before);
   });
 
-  test('a run without its database fails with a named error in its lease, and the next run succeeds', async () => {
+  test('a backup on AWS records its error if it lacks a database, and the next one succeeds', async () => {
     const slot = '2026-11-24T20:00:00Z';
     const run = {
       ...buildRunRequest(slot),
@@ -65,7 +65,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await network.run({ run: buildRunRequest(slot) })).toMatchObject({ status: 'SUCCEEDED' });
   });
 
-  test('an invalid scheduled time, such as an unfilled placeholder, starts nothing', async () => {
+  test('an invalid scheduled time, such as an unfilled placeholder, starts no backup', async () => {
     const before = await listVaultKeys(network);
     const ended = await network.run({ run: { ...buildRunRequest('any'), slot: '<aws.scheduler.scheduled-time>' } });
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotASlot' });
@@ -106,7 +106,7 @@ describeWithEmulator('ministack', 'the app, where IAM decides about every call',
     await network?.[Symbol.asyncDispose]();
   });
 
-  test('the roles of the stack are enough for a run, for retention and for the watchdog', async () => {
+  test('the stack’s IAM roles suffice for backups, retention and the monitoring Lambda', async () => {
     const due = toSlot(createSchedule(4 * 3600, 'UTC').last(new Date()));
     expect(await network.run({ run: buildRunRequest(due) })).toEqual({ status: 'SUCCEEDED' });
     expect(await network.retain()).toEqual({ status: 'SUCCEEDED' });
@@ -125,7 +125,7 @@ describeWithEmulator('ministack', 'the app, where IAM decides about every call',
     ['StartCapture', 'rds:CreateDBSnapshot'],
     ['PollCapture', 'rds:DescribeDBSnapshots'],
     ['SealManifest', 'kms:Sign'],
-  ])('removing one grant fails a backup: %s may not %s', async (name, action) => {
+  ])('a missing IAM permission fails a backup: %s may not %s', async (name, action) => {
     const grantAgain = await withholdGrant(iam, name, action);
     try {
       const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });

@@ -104,7 +104,7 @@ describeWithEmulator('moto', 'the deployed definition, executed by Moto', (pytho
     await moto?.[Symbol.asyncDispose]();
   });
 
-  test('the backup workflow backs up stage by stage, waits between polls, and writes the manifest', async () => {
+  test('the backup workflow backs up databases in order, waits between polls, and writes the manifest', async () => {
     const { functions, names, calls } = steps();
     moto.become(functions);
     expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });

@@ -66,7 +66,7 @@ describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decide
     await master?.[Symbol.asyncDispose]();
   });
 
-  test('the deployed workflow stores the node’s keys in a verified backup and in its secret', async () => {
+  test('a backup on AWS stores a MultiChain node’s keys in the vault and in Secrets Manager', async () => {
     expect(await network.run({ run: runAt('2026-11-24T16:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
     expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true } });
     const kept = await secrets.send(new GetSecretValueCommand({ SecretId: 'ledgerhold/acme/master/keys' }));
@@ -75,7 +75,7 @@ describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decide
     expect(keys.map(({ key }) => key)).toEqual(chain.keys.map(({ text }) => text));
   });
 
-  test('a wrong password fails the run with a named error, and the next run succeeds', async () => {
+  test('a wrong MultiChain password fails the backup with a named error, and the next one succeeds', async () => {
     const tell = (SecretString: string) => secrets.send(new PutSecretValueCommand({ SecretId: secret, SecretString }));
     await tell('wrong');
     const ended = await network.run({ run: runAt('2026-11-24T17:00:00Z') });
@@ -84,7 +84,7 @@ describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decide
     expect(await network.run({ run: runAt('2026-11-24T17:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
   });
 
-  test('a stopped node is restored from the bucket onto a new node', async () => {
+  test('a stopped MultiChain node is restored from S3 onto a new node', async () => {
     const balances = master.answer('getmultibalances');
     await master[Symbol.asyncDispose]();
     await using fresh = await startNode({ chain: chain.chain, password });

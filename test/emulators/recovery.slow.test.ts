@@ -261,12 +261,12 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     expect(await backUpAgain(story, steps)).toEqual({ vault, chain: 2, validator: 'validator-1/3' });
   }
 
-  test.concurrent('lost Region: backups are restored and go on in another one, beside the old IAM roles', async () => {
+  test.concurrent('after losing a Region, nodes are restored and backups continue in another Region', async () => {
     await continueInSecondVault('region');
     expect(parse(await seconds.region.site.readConfig()).aws).toMatchObject({ ...PLACES.region, regionInNames: true });
   }, 1_800_000);
 
-  test.concurrent('lost account: the second one tests its copies alone, restores them, and takes over', async () => {
+  test.concurrent('if an AWS account is lost, the second one restores its copies and takes over', async () => {
     const { owner, address } = seconds.account;
     const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
     const tested = await owner.run(`ledgerhold restore test --node validator-1 ${access}`);
@@ -274,7 +274,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     await continueInSecondVault('account');
   }, 1_800_000);
 
-  test.concurrent('stolen key: only what was stored before the theft is restored, and backups go to a new vault', async () => {
+  test.concurrent('after a key theft, only earlier backups are restored, and new ones go to a new vault', async () => {
     const { site, address } = seconds.key;
     const steps = await fetchConfig(site, `${address}&asOf=${theft}`);
     expect(await site.readConfig()).not.toContain(THIEFS_ZONE);

@@ -40,7 +40,7 @@ describeWithEmulator('ministack', 'a second vault whose stack is removed', (pyth
     await ministack?.stop();
   });
 
-  test('a retained second vault is adopted again by its owner, with all files and the same permissions', async () => {
+  test('a redeployed stack reuses the retained off-site bucket, with all its files and permissions', async () => {
     const object = { Bucket, Key: 'acme/format.json' };
     await s3.send(new PutObjectCommand({ ...object, Body: 'kept', IfNoneMatch: '*' }));
     const before = await rights();

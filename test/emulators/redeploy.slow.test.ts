@@ -18,7 +18,7 @@ describeWithEmulator('ministack', 'a network that is removed and deployed again'
   });
   afterAll(() => fixture?.[Symbol.asyncDispose]());
 
-  test('a redeployed network keeps its vault, keys and members, whose copies verify before and after', async () => {
+  test('a redeployment keeps the vault, keys and consortium members, whose files still verify', async () => {
     expect(await fixture.seal('2026-11-10T00:00:00Z')).toEqual({ status: 'SUCCEEDED' });
     for (const member of MEMBERS) await fixture.join(member);
     await deliveredAndProven(1);

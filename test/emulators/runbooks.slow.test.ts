@@ -102,7 +102,7 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     return found;
   };
 
-  test('the schedule starts the deployed state machine, which backs up for that time', async () => {
+  test('the EventBridge schedule starts the deployed state machine, which takes the scheduled backup', async () => {
     await pollUntilDefined(async () => (await head()) || undefined, 'a backup by schedule', 1000);
     const set = await readManifest(network.vault, 'synchronizer-1', 1);
     expect(set?.value).toMatchObject({ reason: 'schedule', slot: expect.stringMatching(/^2\d{3}-.*:00Z$/) });

@@ -39,7 +39,7 @@ describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a s
     return [...StackSummaries.filter(({ StackStatus }) => StackStatus !== 'DELETE_COMPLETE'), ...Buckets];
   };
 
-  test('the trial on AWS reports whether each claim is true, and leaves nothing behind', async () => {
+  test('the AWS trial script reports which assumptions about AWS hold, and leaves nothing behind', async () => {
     const rds = new RDSClient(ministack.connection);
     await createDatabase(rds, 'one');
     const DBSnapshotIdentifier = `${getSnapshotPrefix('acme')}one`;
@@ -55,13 +55,13 @@ describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a s
     expect(await left()).toEqual([]);
   });
 
-  test('the trial on AWS leaves nothing behind when it is interrupted', async () => {
+  test('the AWS trial script leaves nothing behind when it is interrupted', async () => {
     const { code, stdout } = await run(HERE, (child) => child.kill('SIGINT'));
     expect([code, stdout.includes('Removed all of it')]).toEqual([1, true]);
     expect(await left()).toEqual([]);
   });
 
-  test('the trial on AWS creates nothing without an account, or in the wrong one', async () => {
+  test('the AWS trial script creates nothing without an account, or in the wrong one', async () => {
     expect(await run([])).toMatchObject({ code: 2, stderr: expect.stringContaining('--account') });
     const other = await run(['--account', '222222222222', '--region', REGION]);
     expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining(`for account ${ACCOUNT}`) });

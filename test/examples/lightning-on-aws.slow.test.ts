@@ -28,7 +28,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('the example of a replica on AWS', () => {
-  test('the AWS replica example admits only the node, and only to the replica’s port', () => {
+  test('the AWS Lightning replica example admits only the node, and only to the replica’s port', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroup', {
       SecurityGroupIngress: [Match.objectLike({ CidrIp: '203.0.113.7/32', FromPort: 9740, ToPort: 9740 })],
     });
@@ -49,7 +49,7 @@ describe('the example of a replica on AWS', () => {
     expect(policies).not.toMatch(/s3:Delete|s3:\*/);
   });
 
-  test('the AWS replica example starts both services with the values of the app', () => {
+  test('the AWS Lightning replica example starts both services with the CDK app’s settings', () => {
     const [instance] = Object.values(template.findResources('AWS::EC2::Instance'));
     const script = JSON.stringify(instance?.['Properties'].UserData);
     expect(script).toContain(`--node alice=${pin}`);

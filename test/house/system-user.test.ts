@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 
 const root = resolve(import.meta.dirname, '../..');
 
-test('only one file looks up the system user, since that throws for a user id without a name', () => {
+test('only one source file looks up the OS user, which throws for a nameless user id', () => {
   const files = globSync('{bin,lambdas,src}/**/*.ts', { cwd: root });
   const callers = files.filter((file) => /\b(userInfo|homedir)\(/.test(readFileSync(join(root, file), 'utf8')));
   expect(callers).toEqual(['src/io/system/user.ts']);

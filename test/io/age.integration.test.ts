@@ -59,7 +59,7 @@ describe('age encryption', () => {
     }
   });
 
-  test('an identity file may hold comments, blank lines, carriage returns and several identities', async () => {
+  test('an age key file may hold comments, blank lines, carriage returns and several keys', async () => {
     const file = `# created: today\r\n\r\n${other.identity}\r\n${key.identity}\r\n`;
     expect(await collect(createAgeDecryption(file)(splitIntoChunks(await encrypt(createSampleBytes(5)), 9)))).toEqual(
       createSampleBytes(5),
@@ -109,7 +109,7 @@ describe('age encryption', () => {
     expect(() => createAgeDecryption(text)).toThrow(InvalidIdentity);
   });
 
-  test('unencrypted input passes through unchanged', async () => {
+  test('with encryption turned off, data passes through unchanged', async () => {
     expect(noEncryption.encoding).toBeUndefined();
     expect(await collect(noEncryption.filter({})(splitIntoChunks(createSampleBytes(100), 7)))).toEqual(
       createSampleBytes(100),

@@ -88,7 +88,7 @@ describe('reading a compressed file', () => {
     ['zstd with an unused bit set', withHead(zstd, 4, 0x10)],
     ['zstd of which a byte is changed', change(checked)],
     ['zstd with a block of no known type', Buffer.from('28b52ffd0058070000', 'hex')],
-  ])('%s is reported as damaged', async (_what, bytes) => {
+  ])('decompression reports %s as damaged', async (_what, bytes) => {
     await expect(read(bytes)).rejects.toThrow(CompressionDamaged);
   });
 

@@ -32,7 +32,7 @@ describe('a hashed stream', () => {
     expect(new Set(posted.mock.contexts).size).toBe(2);
   });
 
-  test('an abandoned stream gets no hash, and does not affect the next one’s', async () => {
+  test('abandoning a stream midway does not affect the next stream’s hash', async () => {
     const hashed = hashStream(splitIntoChunks(LARGE, 3 * MIB));
     for await (const _ of hashed.bytes) break;
     expect(hashed.getDigest).toThrow('has not ended');

@@ -52,7 +52,7 @@ describe('an HTTP call to an allowed host', () => {
     expect(await failure(url, { resolve })).toMatchObject({ name: 'AddressRefused' });
   });
 
-  test('a listed host name that resolves to a private address is refused', async () => {
+  test('an HTTP call refuses an allow-listed host name that resolves to a private address', async () => {
     const resolve = async () => [{ address: '127.0.0.1', family: 4 }];
     const http = createGuardedHttp({ origins: [], hosts: ['listed.example'] }, { resolve });
     await expect(http('https://listed.example/')).rejects.toMatchObject({ name: 'AddressRefused' });
@@ -131,7 +131,7 @@ describe('an HTTP call to an allowed host', () => {
 });
 
 describe('a host that does not answer as it should', () => {
-  test('a host is unreachable if nothing listens', async () => {
+  test('an HTTP call reports the host as unreachable if nothing listens', async () => {
     const port = await serve(() => undefined).then(async (server) => {
       await server[Symbol.asyncDispose]();
       return server.port;
@@ -143,7 +143,7 @@ describe('a host that does not answer as it should', () => {
     });
   });
 
-  test('errors use the given label if the URL’s path is a secret', async () => {
+  test('HTTP errors show a label instead of a URL whose path is secret', async () => {
     await using server = await serve((_, response) => response.destroy());
     const url = `${server.origin}/v2/${SENTINEL}`;
     const error = await captureRejection(createGuardedHttp(createOriginAllowlist([url]))(url, { name: 'validator-1' }));
@@ -151,7 +151,7 @@ describe('a host that does not answer as it should', () => {
     expect(dumpError(error)).not.toContain(SENTINEL);
   });
 
-  test('a host is unreachable if its name does not resolve', async () => {
+  test('an HTTP call reports the host as unreachable if its name does not resolve', async () => {
     const resolve = () => Promise.reject(Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' }));
     expect(await failure('https://unknown.example/', { resolve })).toMatchObject({ name: 'HostUnreachable' });
   });
@@ -165,7 +165,7 @@ describe('a host that does not answer as it should', () => {
         setTimeout(() => response.destroy(), 20);
       },
     ],
-  ])('a host is unreachable if it %s', async (_, handler) => {
+  ])('an HTTP call reports the host as unreachable if it %s', async (_, handler) => {
     await using server = await serve(handler);
     expect(await failure(server.origin)).toMatchObject({ name: 'HostUnreachable' });
   });

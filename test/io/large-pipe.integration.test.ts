@@ -21,7 +21,7 @@ const counting = (count: number) =>
    fs.writeSync(1, lines);`;
 
 describe('a large pipe', () => {
-  test('a large pipe delivers every byte in order, in few chunks, to a slow reader', async () => {
+  test('a pipe with an enlarged buffer passes every byte in order to a slow reader', async () => {
     const { pipe, ended } = await writer(counting(400_000));
     let text = '';
     let pieces = 0;
@@ -35,7 +35,7 @@ describe('a large pipe', () => {
     expect(await ended).toEqual([0, null]);
   });
 
-  test('a large pipe ends even if nothing is written', async () => {
+  test('a pipe with an enlarged buffer ends even if nothing is written', async () => {
     const { pipe } = await writer('');
     for await (const piece of pipe.chunks) expect(piece).toBeUndefined();
   });

@@ -153,7 +153,7 @@ describe('unsafe auth', () => {
   const never = () => Promise.reject(new Error('called'));
   const at = new Date('2026-11-21T10:00:00.900Z');
 
-  test('unsafe auth creates the compose deployment’s token: HS256 with the secret "unsafe"', async () => {
+  test('the `unsafe` auth mode signs an HS256 token with the secret "unsafe", as in Splice’s Compose', async () => {
     const made = await createTokenProvider({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
     const [header = '', claims = '', signature] = made.split('.');
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
@@ -168,7 +168,7 @@ describe('unsafe auth', () => {
     'http://[::1]/',
     'http://wallet.localhost:80/',
     'http://validator:5003',
-  ])('unsafe auth is allowed for %s', (url) => {
+  ])('the `unsafe` auth mode is allowed for %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
   });
 
@@ -178,11 +178,11 @@ describe('unsafe auth', () => {
     'http://localhost.example',
     'http://127.example',
     'http://167772165',
-  ])('unsafe auth is refused for %s', (url) => {
+  ])('the `unsafe` auth mode is refused for %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
   });
 
-  test('unsafe auth gives a warning, and client credentials do not', () => {
+  test('the `unsafe` auth mode gives a warning, and OAuth client credentials do not', () => {
     expect(getUnsafeAuthWarning({ unsafe })).toMatch(/anybody can make/);
     expect(getUnsafeAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
   });

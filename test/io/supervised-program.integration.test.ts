@@ -18,7 +18,7 @@ test('a program’s exit status and stderr are passed on', async () => {
   expect(await ended).toEqual({ status: 7, signal: null, stderr: 'complaint' });
 });
 
-test('a program is asked to stop, and gets time to save its data', async () => {
+test('a child program that is being stopped gets time to save its data', async () => {
   const seconds = `4712.${process.pid}`;
   const orderly = `trap 'kill $!; sleep 0.3; echo in order >&2; exit 3' TERM; sleep ${seconds} & wait`;
   const program = startSupervisedProgram(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });

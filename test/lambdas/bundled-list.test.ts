@@ -14,7 +14,7 @@ describe('the member list bundled with a Lambda', () => {
   afterEach(() => rmSync(folder, { recursive: true }));
   const write = (text: string) => writeFileSync(join(folder, 'list.json'), text);
 
-  test('the bundled member list identifies members by their AWS accounts', () => {
+  test('the Lambda’s bundled member list identifies consortium members by AWS account', () => {
     const list = { members: { 'bank-a': '333333333333' }, chains: { consortium: { enabled: true, timesADay: 4 } } };
     write(JSON.stringify(list));
     expect(readBundledListFile(folder, ApiList)).toEqual(list);
@@ -32,7 +32,7 @@ describe('the member list bundled with a Lambda', () => {
     ['has an account that is a number', '{"members":{"bank-a":333333333333},"off":[]}'],
     ['has an id that no member can have', '{"members":{"Bank A":"333333333333"},"off":[]}'],
     ['has more than it may', '{"members":{},"off":[],"accounts":{"bank-a":"333333333333"}}'],
-  ])('a member list that %s is refused with a named error, and nobody is served', (_, text) => {
+  ])('a consortium member list that %s is refused with a named error', (_, text) => {
     if (text !== undefined) write(text);
     expect(() => readBundledListFile(folder, DeliveryList)).toThrow(
       expect.objectContaining({

@@ -175,7 +175,7 @@ describe('a Lambda’s bundle', () => {
   });
 });
 
-test('the bundles run a backup: an undumpable database fails it with a named error, recorded in S3', async () => {
+test('the bundled Lambdas fail a backup of an undumpable database, and record the error in S3', async () => {
   const s3 = await startFaultyS3();
   const [identities, database] = ['identities', 'postgres'].map((kind) => ({ elsewhere: { kind, at: 'somewhere' } }));
   const components = { identities, 'validator-app': database, participant: database };

@@ -11,7 +11,7 @@ import { readRequestBody, serve } from '../support/loopback.ts';
 const arn = (name: string) => `arn:aws:secretsmanager:eu-central-1:111111111111:secret:${name}`;
 
 describe('a deployed step', () => {
-  test('a deployed step calls each node with the current credentials from its secrets', async () => {
+  test('a deployed Lambda calls each chain node with the current credentials from Secrets Manager', async () => {
     await using node = await startFakeEthereumNode({ blocks: (await buildToyChain(buildBranch(3, 1))).blocks });
     const seen = new Set<string | undefined>();
     await using gate = await serve(async (request, response) => {

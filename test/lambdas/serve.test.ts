@@ -108,7 +108,7 @@ const event = { ticket, handle: 'sentinel-in' };
 const context = { awsRequestId: 'request-1' };
 
 describe('the log of a step', () => {
-  test('a step logs each call’s subject and outcome, but not its whole input and output', async () => {
+  test('a Lambda logs each call’s node and outcome, but not its whole input and output', async () => {
     const handler = serve(capture, async () => ({ ended: false, handle: 'sentinel-out' }), Object, {});
     await handler(event, context);
     const about = { level: 'INFO', step: 'capture', request: 'request-1', ...ticket };
@@ -119,7 +119,7 @@ describe('the log of a step', () => {
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('a step logs a failure with its remedy, and the execution that holds the lease', async () => {
+  test('a Lambda logs a failure with its suggested fix, and the execution that owns the backup', async () => {
     const claim = defineStep({
       ...capture,
       name: 'claim',
@@ -139,14 +139,14 @@ describe('the log of a step', () => {
     ]);
   });
 
-  test('a step logs only the name of a third-party error, since its message may quote the input', async () => {
+  test('a Lambda logs only the name of a third-party error, since its message may quote the input', async () => {
     const handler = serve(capture, async () => JSON.parse('{ "key": sentinel }') as never, Object, {});
     await expect(handler(event)).rejects.toThrow(SyntaxError);
     expect(lines().at(-1)).toMatchObject({ message: 'failed', failure: { name: 'SyntaxError' } });
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('a step logs that an input was rejected, without its content', async () => {
+  test('a Lambda logs that an input was rejected, without its content', async () => {
     const handler = serve(capture, async () => ({ ended: true, handle: '' }), Object, {});
     await expect(handler({ ticket: { ...ticket, node: 7 }, handle: 'sentinel' })).rejects.toThrow('cannot use');
     expect(lines()).toEqual([

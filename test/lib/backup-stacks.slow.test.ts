@@ -38,7 +38,7 @@ const schedulesOf = (template: Template): ScheduleProperties[] =>
 describe('a network’s stacks', () => {
   const [small] = templatesOf([canton('one'), canton('two', { enabled: false, every: '1 day' })]);
 
-  test('a small network is one protected, tagged stack in the configured account and Region', () => {
+  test('a small deployment is one termination-protected, tagged stack in the configured account and Region', () => {
     const [stack, ...more] = stacksOf([canton('one')]);
     expect(more).toEqual([]);
     expect(stack).toMatchObject({ stackName: 'Ledgerhold-acme', terminationProtection: true });
@@ -58,7 +58,7 @@ describe('a network’s stacks', () => {
     expect(named).toEqual([]);
   });
 
-  test('a network keeps its data and keys when the stack is removed', () => {
+  test('backups and KMS keys are kept when the stack is deleted', () => {
     for (const type of ['AWS::S3::Bucket', 'AWS::KMS::Key']) {
       for (const resource of Object.values(small?.findResources(type) ?? {})) {
         expect(resource).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' });
@@ -106,7 +106,7 @@ describe('a node’s backup schedule on AWS', () => {
     });
   });
 
-  test('the backup schedule starts runs of this network with a role that may do nothing else', () => {
+  test('the backup schedule’s IAM role may start this deployment’s backups and nothing else', () => {
     template?.hasResourceProperties('AWS::IAM::Policy', {
       PolicyDocument: Match.objectLike({
         Statement: [
@@ -150,7 +150,7 @@ describe('a node in a private network', () => {
     }
   });
 
-  test('identities are encrypted with the network’s key, which the watchdog checks', () => {
+  test('node keys are encrypted with the deployment’s KMS key, which the monitoring Lambda checks', () => {
     const auth = { tokenUrl: 'https://a.example.com', clientId: 'c', audience: 'b' };
     const clientSecret = { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:c-AbCdEf' };
     const identities = { url: 'https://v.example.com', auth: { ...auth, clientSecret } };
@@ -183,7 +183,7 @@ test.each(['strong', 'both', 'weak'])(
   },
 );
 
-test('each key describes its purpose and what is lost with it, in fields that outlive the stack', () => {
+test('each KMS key states its purpose and what deleting it loses, in fields that outlive the stack', () => {
   const [main] = templatesOf([canton('one')]);
   const keys = Object.entries(main?.findResources('AWS::KMS::Key') ?? {});
   const aliases = Object.values(main?.findResources('AWS::KMS::Alias') ?? {});
@@ -220,7 +220,7 @@ describe('the quota of snapshots', () => {
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
 
-  test('a network without `retention` gets a default that fits the quota', () => {
+  test('a config without `retention` gets a default that fits the RDS snapshot quota', () => {
     expect(synthesize([canton('one')])).toEqual([
       expect.stringMatching(
         /^aws:cdk:info at most 54 manual snapshots .* quota is 100.*keepLast: 12, daily: 14, weekly: 4/,
@@ -235,7 +235,7 @@ describe('the quota of snapshots', () => {
   });
 });
 
-test('a user’s own CDK app gets the same lock, retention and notifications as our stacks', () => {
+test('a user’s own CDK app gets the same Object Lock, retention and notifications as our stacks', () => {
   const objectLock = { mode: 'governance', records: '30 days', artifacts: '7 days' };
   const parts = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const asked = { retention: { keepLast: 3 }, notify: { emails: ['a@example.com'] }, timeZone: 'Europe/Zurich' };

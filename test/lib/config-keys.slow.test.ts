@@ -88,7 +88,7 @@ function changesOrIsRefused(path: Path, value: unknown, before: string): boolean
 const { deployed, printed } = synthesize(FULL);
 const named = [...printed.matchAll(/does not use (.*); only/g)].flatMap(([, keys = '']) => keys.split(', '));
 
-test('every config key is deployed, changes the deployment, is refused, or is reported', () => {
+test('no config key is silently ignored by an AWS deployment', () => {
   const isNamed = (key: string) => named.some((each) => key === each || key.startsWith(`${each}.`));
   const isDeployedAsWritten = (value: unknown) => typeof value === 'string' && deployed.includes(value);
   const open = listLeaves(FULL).filter(({ key, value }) => !isNamed(key) && !isDeployedAsWritten(value));
@@ -98,13 +98,13 @@ test('every config key is deployed, changes the deployment, is refused, or is re
   expect(ignored.map(([key]) => key)).toEqual([]);
 });
 
-test('a receiver that only `serve` notifies is a warning, and the keys of the command line are a note', () => {
+test('synthesis warns of notification settings that AWS ignores, and notes CLI-only settings', () => {
   expect(printed).toMatch(/warning the deployment does not use notify\.slack; only `ledgerhold serve` does/);
   expect(printed).toMatch(/info the deployment does not use .*nodes\[]\.deployment.*; only the command line does/);
   expect(named).not.toContain('encryption.recipients');
 });
 
-test('defaults that the parser adds for a deployment are not reported', () => {
+test('synthesis does not report config defaults as unused settings', () => {
   const { network, aws, nodes } = example;
   expect(synthesize({ network, aws, nodes: [nodes[1]] }).printed).not.toMatch(
     /does not use .*(vault|signing|encryption)/,

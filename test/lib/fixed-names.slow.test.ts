@@ -37,7 +37,7 @@ function namesByStack(network: string, nodes: readonly object[], more: object = 
 
 const namesOf = (...given: Parameters<typeof namesByStack>): string[] => namesByStack(...given).flat();
 
-test('networks and nodes with overlapping name prefixes share an account without name collisions', () => {
+test('deployments and nodes with overlapping name prefixes share an account without name collisions', () => {
   const chains = ['b', 'second', '2', 'backup', 'group2'].map(chain);
   const names = [
     ...namesOf('acme', [NODE, ISOLATED_NODE, ...chains]),
@@ -48,7 +48,7 @@ test('networks and nodes with overlapping name prefixes share an account without
   expect(names.filter((each, at) => names.indexOf(each) !== at)).toEqual([]);
 });
 
-test('a network in a further Region of its account has other roles, dashboard and second vault', () => {
+test('a deployment in a second Region of one account gets distinct role, dashboard and stack names', () => {
   const members = [{ id: 'bank-a', account: '333333333333', bucket: 'bank-a-files', region: 'eu-central-1' }];
   const further = { ...BASE_CONFIG.aws, region: 'us-east-1', regionInNames: true };
   const [first, second] = [{}, { aws: further }].map((more) => namesOf('acme', [NODE], { members, ...more }));

@@ -39,7 +39,7 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
-test('an app of parts publishes its config, is warned of what it lacks, and spreads its restore tests', () => {
+test('a CDK app built from single constructs publishes its config, and is warned of missing stacks', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);
@@ -81,7 +81,7 @@ test('`createStacks` refuses a config with placeholders', () => {
   expect(() => createStacks(createApp(), unedited)).toThrow(/put-your-database-here is a placeholder/);
 });
 
-test('the second account deletes expired copies itself, and only those', () => {
+test('the off-site account deletes expired backup copies itself, and only those', () => {
   const app = createApp();
   createSecondStack(app, file);
   const { template } = app.synth().getStackByName('Ledgerhold-acme-Second');

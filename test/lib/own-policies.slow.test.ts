@@ -206,7 +206,7 @@ afterAll(async () => {
   for (const stop of stops.toReversed()) await stop();
 });
 
-test('every Lambda of the app has run to completion', () => {
+test('every deployed Lambda runs to completion under its own IAM policy', () => {
   const { functions, outcomes, aws } = deployment;
   expect(aws.faults).toEqual([]);
   const failed = functions.filter(({ path }) => outcomes.get(path) !== 'ok');
@@ -216,7 +216,7 @@ test('every Lambda of the app has run to completion', () => {
   ]);
 });
 
-test('the scenario has covered deliveries, restores, copies and deletions', () => {
+test('the IAM policy test scenario covers uploads to members, restores, off-site copies and deletions', () => {
   const { resources, aws } = deployment;
   const getRole = (name: string) =>
     resources
@@ -244,14 +244,14 @@ test('no AWS request of the deployed app is denied by its own policies', async (
   expect(await deployment.listDenials()).toEqual([]);
 });
 
-test('the watchdog has measured every node, and the age of each verified backup', () => {
+test('the deployed monitoring Lambda measures every node, and the age of each verified backup', () => {
   const lines = deployment.state.log.split('\n').filter((line) => line.includes('"RpoAge":'));
   const nodes = new Set(lines.map((line) => JSON.parse(line).node));
   expect([...nodes].sort()).toEqual(['consortium', 'master', 'validator']);
   expect(deployment.state.log).not.toMatch(/"NodesUnreadable":[1-9]/);
 });
 
-test('the recipient opens the identities and keys in the second vault, without KMS', async () => {
+test('the age key decrypts the off-site copies of node keys without KMS', async () => {
   const sealed = (await Array.fromAsync(second.list('sets/'))).filter(({ key }) => key.endsWith('.gz.sealed'));
   expect([...new Set(sealed.map(({ key }) => key.split('/')[1]))]).toEqual(['master', 'validator']);
   const gunzip = createDecompressor('gzip', (cause) => new Error('not gzip', { cause }));
@@ -260,7 +260,7 @@ test('the recipient opens the identities and keys in the second vault, without K
   expect((await readManifest(second, 'master', 2))?.value.facts['keys.recipients']).toMatch(/^age1/);
 });
 
-test('a permission that is taken from the template shows as a denial', async () => {
+test('removing a permission from the template makes the IAM simulation deny the request', async () => {
   const { resources, aws } = deployment;
   const role = resources.find(({ path }) => path.endsWith('Watchdog/Role/Resource'))?.name;
   const narrowed = JSON.parse(JSON.stringify(resources).replaceAll('/acme/*.json', '/acme/sets/*.json'));

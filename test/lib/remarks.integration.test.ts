@@ -13,7 +13,7 @@ const warned = (more: string, node = RDS) =>
     parseConfigForCdkDeploy('ledgerhold.yaml', `network: acme\n${NOTIFY}${more}nodes: [${node}]\n`),
   ).flatMap(({ remarks = [] }) => remarks.filter(({ warns }) => warns).map(({ text }) => text));
 
-test('members with accounts get no API without `aws`, and a warning says so', () => {
+test('a config with member accounts but no `aws` section gets a warning instead of a members’ API', () => {
   expect(warned(MEMBERS)).toEqual([expect.stringMatching(/no `aws`, so this makes no API of members: write `aws: /)]);
   expect(warned(AWS + MEMBERS)).toEqual([]);
   expect(warned('')).toEqual([]);
@@ -35,7 +35,7 @@ test('a component that no Lambda can back up is reported, with a fix', () => {
   ]);
 });
 
-test('an unreadable earlier signing key is reported, and retention gets the others', () => {
+test('an unreadable old signing key is reported, and retention still gets the other keys', () => {
   const fingerprint = 'a'.repeat(64);
   const signing = `signing: { kms: key, earlier: [missing.pem, ${fingerprint}] }\n`;
   expect(warned(signing)).toEqual([expect.stringMatching(/`signing.earlier` is ignored.*missing.pem/)]);

@@ -77,7 +77,7 @@ test('a stack with its own vault reuses a retained secret', () => {
   expect(missing).toEqual([expect.stringMatching(/^LedgerBackupIdentitiesvalidator1/)]);
 });
 
-test('a vault is adopted only together with its keys', () => {
+test('a stack reuses an existing vault bucket only together with its KMS keys', () => {
   const retained = '\n    bucket: acme-vault';
   expect(() => parseConfig('ledgerhold.yaml', configWith(retained))).toThrow('a vault is adopted with its three keys');
 });

@@ -37,7 +37,7 @@ async function* zeros(megabytes: number): AsyncGenerator<Uint8Array> {
 describe('a writer that is killed', () => {
   // From the first block of an object to well into the next ones, which take some 10 ms each.
   test.each([0, 3, 7, 13, 29, 61])(
-    'a writer killed after %i ms leaves only complete objects, and the next one works',
+    'a vault writer killed after %i ms leaves only complete files, and the next writer works',
     async (ms) => {
       const writer = spawn(process.execPath, [join(import.meta.dirname, '../support/vault-writer.ts'), root]);
       await once(writer.stdout, 'data');
@@ -219,7 +219,7 @@ describe('the vault’s files and folders', () => {
     expect(await Promise.all(modes)).toEqual([0o700, 0o700, 0o700, 0o700, 0o600]);
   });
 
-  test('old unfinished files are removed, and their writer gets an error', async () => {
+  test('a vault’s old temporary files are removed, and a process still writing one gets an error', async () => {
     const vault = createFolderVault(root);
     async function* swept(): AsyncGenerator<Uint8Array> {
       yield hello;

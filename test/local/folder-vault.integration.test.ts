@@ -16,7 +16,7 @@ behavesLikeAVault('a folder', async () => {
   };
 });
 
-test('a cleanup with a clock that is ahead keeps the file that this process is writing', async () => {
+test('vault cleanup keeps the file that this process is writing, even if the clock runs ahead', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   async function* sweepBetweenChunks() {
     yield Buffer.from('a');
@@ -40,7 +40,7 @@ describe('a listing that is long enough for a thread', () => {
   });
   afterAll(() => rm(folder, { recursive: true }));
 
-  test('a listing in a thread matches a `stat` of each key, in order, also during another listing', async () => {
+  test('listing a vault folder returns each file’s `stat` in order, even during another listing', async () => {
     const vault = createFolderVault(folder);
     const expected = await Promise.all(keys.toSorted().map(vault.stat));
     const [all, later] = await Promise.all([Array.fromAsync(vault.list('')), Array.fromAsync(vault.list('a/', 'a/3'))]);

@@ -66,11 +66,11 @@ describe('createKeyFileSigner', () => {
     ['a Secret with the default mode', { mode: 0o644, uid: 0, gid: 2000 }, 1000, true],
     ['a key that the group can replace', { mode: 0o660, uid: 0, gid: 2000 }, 1000, true],
     ['a user’s own key that a group can read', { mode: 0o640, uid: 1000, gid: 2000 }, 1000, true],
-  ])('the key file check decides whether other users can access %s', (_, stats, user, exposed) => {
+  ])('the signing key’s permission check decides whether other users can access %s', (_, stats, user, exposed) => {
     expect(isAccessibleToOthers(stats, user)).toBe(exposed);
   });
 
-  test('the key file signer says what is at a wrong path, or that nothing is', async () => {
+  test('a wrong signing key path gives an error that says what is there instead', async () => {
     await expect(createKeyFileSigner(path)).rejects.toThrow('it does not exist');
     await expect(createKeyFileSigner(folder)).rejects.toThrow('it is a folder');
   });

@@ -49,7 +49,7 @@ describe('the state file of a verification', () => {
     ['with a digest that is none', good.replace('aaaa', 'zzzz')],
     ['about something else', '{"format":"ledgerhold/vault/1","network":"acme"}'],
     ['huge', good.padEnd(2 ** 20 + 1)],
-  ])('a state file that is %s is refused, and not changed', async (_, text) => {
+  ])('verify refuses a state file that is %s, and leaves it unchanged', async (_, text) => {
     writeFileSync(file, text);
     await expect(readSeenFile(file)).rejects.toThrow(SeenUnreadable);
     await expect(updateSeenFile(file, () => seen('consortium', 9))).rejects.toMatchObject({
@@ -62,13 +62,13 @@ describe('the state file of a verification', () => {
     expect(readdirSync(folder)).toEqual(['seen.json']);
   });
 
-  test('a state file from a newer version gives an unknown result, and a folder in its place is refused', async () => {
+  test('verify reports a newer version’s state file as unknown, and refuses a folder in its place', async () => {
     writeFileSync(file, good.replace('seen/1', 'seen/2'));
     await expect(readSeenFile(file)).rejects.toThrow(UnknownFormat);
     await expect(readSeenFile(folder)).rejects.toThrow(SeenUnreadable);
   });
 
-  test('none of twenty concurrent writers of the state file loses its update', async () => {
+  test('none of twenty concurrent writers of verify’s state file loses its update', async () => {
     const writers = Array.from({ length: 20 }, (_, n) => {
       const mine = seen(`node-${n % 10}`, n + 1);
       return updateSeenFile(file, (current) => mergeSeenRecords(current, mine));
@@ -78,7 +78,7 @@ describe('the state file of a verification', () => {
     expect(heads).toEqual(Array.from({ length: 10 }, (_, n) => `node-${n} ${n + 11}`));
   });
 
-  test('a locked state file is waited for and left unchanged, and the remedy unlocks it', async () => {
+  test('verify waits for a locked state file without changing it, and the suggested fix unlocks it', async () => {
     writeFileSync(file, good);
     writeFileSync(`${file}.lock`, '');
     const refused = updateSeenFile(file, () => seen('consortium', 9), 40);

@@ -50,7 +50,7 @@ describe('the fake of an Ethereum node', () => {
     expect((await post(node, call('eth_blockNumber'))).body).toMatchObject({ result: '0x0' });
   });
 
-  test('the fake Ethereum node produces the planned faults in order, and then recovers', async () => {
+  test('the fake Ethereum node produces injected faults in order, and then recovers', async () => {
     await using node = await startFakeEthereumNode({ blocks: chain.blocks, silenceMs: 30_000 });
     const batch = [1, 2].map((id) => ({ ...call('eth_blockNumber'), id }));
     node.plan({ status: 413, text: 'too large' }, { answers: 'half' }, { error: { code: -32600, message: 'no' } });

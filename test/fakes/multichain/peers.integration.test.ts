@@ -15,7 +15,7 @@ interface Recording {
 }
 
 describeWithRecordings('pause and resume of the fake node', () => {
-  test('the fake node’s pause and resume behave like the recordings of a real node', () => {
+  test('the fake MultiChain node pauses and resumes like the recordings of a real one', () => {
     const all = JSON.parse(
       readFileSync(getRecordingPath('multichain/rpc/06-wallet-pause.json'), 'utf8'),
     ) as Recording[];
@@ -41,7 +41,7 @@ describeWithRecordings('pause and resume of the fake node', () => {
   });
 });
 
-test('two nodes with one key both spend the same funds, and neither learns that only one succeeded', async () => {
+test('two fake MultiChain nodes with one key both spend the same funds, and only one spend is mined', async () => {
   const network = makeNetwork(1);
   const [{ address } = { address: '' }] = network.keys;
   const peers = makePeers(network.chain);

@@ -140,7 +140,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(wallet.length).toBeGreaterThan(25);
   });
 
-  test('the fake answers like a real MultiChain node for imports that succeed, are refused, or do less than they report', async () => {
+  test('the fake answers like a real MultiChain node for successful, refused and partial key imports', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 60);
     const imports = read('07-import').filter(({ name }) => !LEFT_OUT.test(name) && !name.startsWith('getaddresses'));

@@ -185,7 +185,7 @@ describe('between two accounts and Regions', () => {
   }
   const refused = (name: string) => expect.objectContaining({ name });
 
-  test('a snapshot shared across accounts is found, and copied over a signed URL without its tags', async () => {
+  test('in the fake RDS, another account finds a shared snapshot and copies it without its tags', async () => {
     const { first, second, pass, share, copy } = await setUpAccounts();
     await expect(share()).rejects.toThrow(refused('InvalidDBSnapshotStateFault'));
     pass(120);
@@ -212,7 +212,7 @@ describe('between two accounts and Regions', () => {
     expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'available' });
   });
 
-  test('in the fake RDS, the copier needs access to both keys, and the copy’s key must be in its Region', async () => {
+  test('the fake RDS copies a snapshot only with both KMS keys, the new one in the target Region', async () => {
     const { first, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();
@@ -224,7 +224,7 @@ describe('between two accounts and Regions', () => {
     await expect(share()).rejects.toThrow('default key');
   });
 
-  test('in the fake RDS, a source that is deleted meanwhile makes a copy fail', async () => {
+  test('in the fake RDS, a snapshot copy fails if its source is deleted meanwhile', async () => {
     const { first, second, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();

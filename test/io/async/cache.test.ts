@@ -47,14 +47,14 @@ test('a cached result is not kept when the clock steps back', async () => {
   expect(await read()).toBe(2);
 });
 
-test('a result can decide how long it stays cached', async () => {
+test('a loaded value can set its own cache lifetime', async () => {
   const { fixture, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
   const answers: number[] = [];
   for (fixture.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());
   expect(answers).toEqual([1, 1, 2, 2, 3]);
 });
 
-test.each([0, 500])('a failed load is cached for %i ms', async (failureMs) => {
+test.each([0, 500])('the cache remembers a failed load for %i ms', async (failureMs) => {
   const { fixture, read } = createFixture({ maxAgeMs: 1000, failureMs });
   fixture.isFailing = true;
   await expect(read()).rejects.toThrow('unreachable');

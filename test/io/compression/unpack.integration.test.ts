@@ -30,7 +30,7 @@ describe('unpacking a tar archive', () => {
     expect(await readFile(join(cwd, 'to/file'))).toEqual(await readFile(join(cwd, 'file')));
   });
 
-  test('unpacking fails if its input fails at the very end, though all files are there', async () => {
+  test('unpacking a tar archive fails if its stream fails at the very end, after the last file', async () => {
     await expect(unpack(pieces(archive, new Error('damaged')))).rejects.toThrow('damaged');
   });
 

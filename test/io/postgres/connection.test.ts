@@ -59,7 +59,7 @@ describe('a database’s address', () => {
     'docker exec -e PGPASSWORD=hunter2 -i db',
     'kubectl --token=hunter2 exec -i db --',
     'ssh --password hunter2 db',
-  ])('a secret in the command %s is refused without being printed, since receipts record the command', (via) => {
+  ])('the wrapper command %s is refused for containing a secret, which is not printed', (via) => {
     let error = new Error('it was accepted');
     try {
       formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via });
@@ -74,7 +74,7 @@ describe('a database’s address', () => {
     'docker exec -i compass-db',
     'kubectl --context=prod exec -i POD --',
     'env DOCKER_HOST=tcp://h docker exec -i db',
-  ])('a database address behind the command %s is accepted', (via) => {
+  ])('a database URL is accepted with the wrapper command %s', (via) => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 
@@ -158,11 +158,11 @@ describe('parsing a `via` command', () => {
     ['docker exec -i db', ['docker', 'exec', '-i', 'db']],
     ['  kubectl  exec "-n" my\\ space \'a "b"\' -- ', ['kubectl', 'exec', '-n', 'my space', 'a "b"', '--']],
     ['a""b \'\' "c\\"$d"', ['ab', '', 'c"$d']],
-  ])('the `via` command %s is split as a shell would split it', (command, words) => {
+  ])('the psql wrapper command %s is split as a shell would split it', (command, words) => {
     expect(splitShellWords(command)).toEqual(words);
   });
 
-  test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])('the `via` command %j is refused', (command) => {
+  test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])('the psql wrapper %j is refused', (command) => {
     expect(() => splitShellWords(command)).toThrow(BadPostgresSource);
   });
 });

@@ -81,12 +81,12 @@ describe('the rows of tables in a dump', () => {
     expect(found[MANY - 1]).toEqual({ database: '', table: 'box', row: { id: String(MANY - 1), name: 'box' } });
   });
 
-  testRecorded('a dump’s rows are also read from an archive', async () => {
+  testRecorded('table rows can be read from a custom-format dump', async () => {
     const found = await rowsOf(inPieces(await recorded(), 1000), ['common_node_id']);
     expect(found.map(({ row }) => row['identifier'])).toEqual(['participant1']);
   });
 
-  testRecorded('reading rows fails if the archive’s input stream fails', async () => {
+  testRecorded('reading rows from a custom-format dump fails if its input stream fails', async () => {
     const archive = await recorded();
     const source = async function* () {
       yield archive.subarray(0, archive.length / 2);
@@ -108,7 +108,7 @@ describe('the rows of tables in a dump', () => {
     ]);
   });
 
-  testRecorded('the archive is closed when the reader stops early', async () => {
+  testRecorded('a custom-format dump is closed when its reader stops early', async () => {
     const archive = await recorded();
     let isClosed = false;
     const source = async function* () {

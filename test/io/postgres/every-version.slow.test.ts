@@ -100,7 +100,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
   });
 
   test.each(MAJORS)(
-    'another role’s database can be replaced on PostgreSQL %i after the suggested statement',
+    'a restore can replace another role’s database on PostgreSQL %i after the suggested SQL is run',
     async (version) => {
       const server = servers.get(version);
       if (server === undefined) throw new Error(`no server ${version}`);

@@ -21,7 +21,7 @@ describeRecorded('dumps of a real Canton network', () => {
   afterAll(() => server.stop());
 
   test.each(['a', 'b'].flatMap((set) => ['participant', 'mediator', 'sequencer'].map((role) => [set, role] as const)))(
-    'real Canton dumps are restored completely, with the positions read when they were taken (%s, %s)',
+    'real Canton dumps restore completely, with their recorded ledger offsets (%s, %s)',
     async (set, role) => {
       const name = `${set}-${role}`;
       const dump = () => createReadStream(join(folder, `${name}.dump`));

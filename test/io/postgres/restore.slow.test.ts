@@ -110,7 +110,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restoreDump(source(), 'thrown', 'pg_dump-custom', failing(), options)).rejects.toThrow('last byte');
   });
 
-  test('an abort ends the restore without waiting', async () => {
+  test('aborting a database restore ends it at once', async () => {
     await databases.create('aborted', 'origin');
     const abort = new AbortController();
     const endless = async function* () {
@@ -126,7 +126,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restored).rejects.toThrow('enough');
   });
 
-  test('a restore also works through a command, with no password on the command line', async () => {
+  test('a restore works through a wrapper command, with no password on the command line', async () => {
     const script = join(folder, 'behind.sh');
     await writeFile(script, `#!/bin/sh\nprintf '%s\\n' "$*" >> ${folder}/seen\nPATH=${server.tools}:$PATH exec "$@"\n`);
     await chmod(script, 0o755);
@@ -243,7 +243,7 @@ describeWithPostgres('a database restored from its dump', () => {
       expect(await commentsOf('two')).toEqual([['two', null]]);
     });
 
-    test('a database’s sessions are listed, with which of them only read', async () => {
+    test('the list of a database’s sessions shows which of them are read-only', async () => {
       expect(await databases.listClients('origin')).toEqual([]);
       const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       for (const role of ['monitor', 'owner_of_none']) {

@@ -213,7 +213,7 @@ describeWithPostgres('a database with every kind of object', () => {
     expect(await readDatabaseProperties(there, 'plain')).toEqual(about);
   });
 
-  test('a dump’s receipt records how the database was created, but no setting’s value', async () => {
+  test('a dump’s metadata records how the database was created, but no setting’s value', async () => {
     await admin.query(`ALTER DATABASE origin SET app.secret TO 'hunter2'`);
     await admin.query(`CREATE ROLE app LOGIN IN ROLE node`);
     await admin.query(`ALTER ROLE app SET search_path TO ledger, "odd, name"`);

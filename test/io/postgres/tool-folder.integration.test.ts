@@ -51,7 +51,7 @@ describe('the tools that read an archive', () => {
     [14, [14, 18], 14],
     [15, [15, 16, 17], 16],
     [16, [15, 16, 17, 18], 17],
-  ])('archive version 1.%i, with tools %j installed, is read by those of %i', (minor, found, major) => {
+  ])('pg_dump archive version 1.%i, with tools %j installed, is read by those of %i', (minor, found, major) => {
     const folders = found.map((each) => named(each));
     expect(selectArchiveReader(folders, minor)).toEqual(named(major));
   });

@@ -13,7 +13,7 @@ test('a missing program has status 127', async () => {
   expect(await runProgram({ argv: ['ledgerhold-no-such-program'], environment })).toMatchObject({ status: 127 });
 });
 
-test('an abort stops the program, and rejects with its reason', async () => {
+test('aborting a child program stops it, and rejects with the abort reason', async () => {
   const abort = new AbortController();
   const running = runProgram({ argv: ['sleep', '60'], environment }, { signal: abort.signal });
   abort.abort(new Error('interrupted'));

@@ -49,7 +49,7 @@ describe('a chain that is started every hour', () => {
     [2, ['00:00', '12:00']],
     [3, ['00:00', '08:00', '16:00']],
     [4, ['00:00', '06:00', '12:00', '18:00']],
-  ] as const)('a chain set to %i backups a day is run at those hours, and at no other', async (timesADay, slots) => {
+  ] as const)('a chain configured for %i backups a day is backed up at those hours only', async (timesADay, slots) => {
     expect(await chainFixture({ enabled: true, timesADay }).day('2026-11-24')).toEqual(slots);
   });
 
@@ -69,7 +69,7 @@ describe('a chain that is started every hour', () => {
     expect(await day('2026-11-26')).toEqual([]);
   });
 
-  test('a chain’s backup continues hourly after a run that hit the file limit, unless one is running', async () => {
+  test('a chain backup that hit its file limit continues at the next hour, unless one is running', async () => {
     const it = await createHistoryFixture(FILES_PER_RUN + 3, { blocksPerFile: 1 });
     await it.run('2026-11-24T06:00:00Z');
     const start = (slot: string) => startIn(it.vault, { ...ON, timeZone: 'UTC' }, slot, 'schedule');
@@ -97,7 +97,7 @@ describe('a chain that is started every hour', () => {
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-10-25')).toEqual(['04:00', '10:00', '16:00', '23:00']);
   });
 
-  test('a chain with damaged settings is not run', async () => {
+  test('a chain is not backed up if its stored backup settings are damaged', async () => {
     const { vault, set, start } = chainFixture(ON);
     await set('2026-11-24T06:30:00Z', { timesADay: 1 });
     vault.objects.set('settings/consortium/00000001.json', Buffer.from('{}'));

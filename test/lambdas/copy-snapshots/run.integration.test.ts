@@ -44,7 +44,7 @@ async function untilDone(most = 20) {
 }
 
 describe('the copies of a backup’s snapshots', () => {
-  test('a snapshot is shared, copied with the second vault’s key, unshared, and recorded', async () => {
+  test('an RDS snapshot is shared, copied with the off-site account’s key, unshared, and recorded', async () => {
     expect(await fixture.look()).toMatchObject({ done: false, going: 2, copied: 0 });
     expect(fixture.shared()).toEqual([SECOND, SECOND]);
     fixture.pass(60);
@@ -69,13 +69,13 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('snapshot copies get the owner’s tags of their originals', async () => {
+  test('off-site snapshot copies get the ownership tags of their originals', async () => {
     for (const { shape } of fixture.here.state.snapshots.values()) shape.TagList?.push({ Key: 'team', Value: 'db' });
     await untilDone();
     expect(fixture.copies().map((copy) => tagsOf(copy)['team'])).toEqual(['db', undefined]);
   });
 
-  test('after snapshots are copied nothing is missing, and checking again changes nothing', async () => {
+  test('copying snapshots off-site a second time finds none missing, and changes nothing', async () => {
     const lacking = await listUncopiedSnapshots(fixture.vault, fixture.second, 100);
     expect(lacking.map(({ seq, component }) => ({ seq, component }))).toEqual([
       { seq: 1, component: 'app' },
@@ -90,7 +90,7 @@ describe('the copies of a backup’s snapshots', () => {
     expect([...fixture.second.objects.keys()]).toEqual(before);
   });
 
-  test('the run that copies the last object lists the snapshots to copy, with a deadline', async () => {
+  test('after copying the last file off-site, the Lambda lists the snapshots to copy, with a deadline', async () => {
     const { vault, second, now } = fixture;
     const journal = { note: () => {}, failure: () => {} };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
@@ -105,7 +105,7 @@ describe('the copies of a backup’s snapshots', () => {
     ]);
   });
 
-  test('copied snapshots verify in the second vault with a note on their location; a copy of another snapshot fails', async () => {
+  test('verify accepts off-site snapshot copies and notes their location, but rejects a mismatched copy', async () => {
     await copyMissingVaultObjects(fixture.vault, fixture.second);
     await untilDone();
     const { keys, second } = fixture;
@@ -172,7 +172,7 @@ describe('the copies of a backup’s snapshots', () => {
 
 describe('waiting for snapshot copies', () => {
   test.each(['ModifyDBSnapshotAttribute', 'CopyDBSnapshot'])(
-    'the copy waits for a snapshot that RDS is busy with at %s',
+    'copying a snapshot waits while RDS is busy with it at %s',
     async (busy) => {
       const strike = ({ action }: { action: string }) =>
         action === busy ? { code: 'InvalidDBSnapshotState' } : undefined;
@@ -196,7 +196,7 @@ describe('waiting for snapshot copies', () => {
     expect(await fixture.look()).toMatchObject({ copied: 4, going: 2, waiting: 0 });
   });
 
-  test('unfinished snapshot copies are left to the next run after polling for long enough', async () => {
+  test('the copy workflow stops polling at its deadline, and leaves unfinished snapshots to the next run', async () => {
     await fixture.look();
     expect(await fixture.look(0)).toMatchObject({ done: true, waitSeconds: 0, going: 2 });
   });
@@ -266,7 +266,7 @@ describe('permanent faults of a snapshot copy', () => {
     ['with another receipt', { 'ledgerhold:receipt': 'f'.repeat(64) }],
     ['with another predecessor', { 'ledgerhold:after:wallet': 'f'.repeat(64) }],
     ['that does not say when it was asked for', { 'ledgerhold:asked-at': 'once' }],
-  ])('an existing snapshot copy with the same name %s is not adopted', async (_, other) => {
+  ])('a same-named snapshot copy %s is not reused', async (_, other) => {
     const { order } = await app();
     await fixture.look();
     const copy = fixture.there.state.snapshots.get(order.id);
@@ -297,14 +297,14 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(new RegExp(`${reference.id} was deleted before it was copied`));
   });
 
-  test('a snapshot that differs from the manifest fails the copy', async () => {
+  test('copying fails for a snapshot that differs from the backup’s manifest', async () => {
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.TagList = [];
     await fails(/not the one that the backup names/);
     expect(called(fixture.here, /^ModifyDBSnapshot/)).toEqual([]);
   });
 
-  test('a key that the second account may not use fails the copy, and the remedy names the key policy', async () => {
+  test('a snapshot copy fails if the other account may not use its key, and points to the key policy', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
@@ -312,7 +312,7 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(/KMSKeyNotAccessible/, /policy of the key/);
   });
 
-  test('the default RDS key fails the copy, since it cannot be shared', async () => {
+  test('copying a snapshot off-site fails if it uses the default RDS key, which cannot be shared', async () => {
     const own = 'arn:aws:kms:eu-central-1:111111111111:key/2';
     const snapshot = fixture.here.state.snapshots.get((await app()).reference.id);
     if (snapshot) snapshot.shape.KmsKeyId = own;
@@ -320,7 +320,7 @@ describe('permanent faults of a snapshot copy', () => {
     await fails(/default key/, /default key of RDS can never be shared/);
   });
 
-  test('an unencrypted snapshot fails the copy', async () => {
+  test('copying a snapshot off-site fails if it is unencrypted', async () => {
     fixture = createTwoAccounts();
     await fixture.seal('one', null);
     await expect(untilDone()).rejects.toMatchObject({ message: expect.stringContaining('is not encrypted') });
@@ -337,7 +337,7 @@ describe('permanent faults of a snapshot copy', () => {
     expect(fixture.failures).toHaveLength(2);
   });
 
-  test('an IAM denial fails the copy, and the remedy is to deploy again', async () => {
+  test('copying a snapshot fails on an IAM denial, and the error advises redeploying', async () => {
     fixture.there.onCall(({ action }) =>
       action === 'CopyDBSnapshot' ? { code: 'AccessDenied', status: 403 } : undefined,
     );
@@ -368,7 +368,7 @@ describe('permanent faults of a snapshot copy', () => {
     await expect(fixture.look(0)).rejects.toMatchObject({ message: expect.stringContaining('taken 17 hours ago') });
   });
 
-  test('an unresponsive RDS is not a permanent fault, and the workflow retries', async () => {
+  test('the snapshot copy workflow retries if RDS does not answer', async () => {
     fixture.here.onCall(() => ({ code: 'Throttling' }));
     await expect(fixture.look()).rejects.toMatchObject({ name: 'RdsUnavailable' });
     expect((await listSnapshotReferences(fixture.vault))[0]?.kmsKey).toBe(KEY);

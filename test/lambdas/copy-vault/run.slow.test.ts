@@ -81,7 +81,7 @@ describe('one run of the vault copy', () => {
     expect(await turn()).toMatchObject({ done: true, objects: 0, bytes: 0, snapshots: [] });
   });
 
-  test('at its time limit, the vault copy finishes the current object and leaves the rest to later runs', async () => {
+  test('at its time limit, the off-site copy finishes the current file and leaves the rest to later runs', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const all = Object.keys(under('first')).length;
@@ -95,7 +95,7 @@ describe('one run of the vault copy', () => {
     expect((await proof(second)).status).toBe('proven');
   });
 
-  test('a run killed between any two writes leaves only complete backups, and the next run finishes', async () => {
+  test('a killed off-site copy leaves only complete backups, and the next run finishes it', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     s3.log.length = 0;
@@ -118,7 +118,7 @@ describe('one run of the vault copy', () => {
     }
   });
 
-  test('the vault copy does not copy damaged files, and fails with a named error until they are repaired', async () => {
+  test('the off-site copy skips damaged files, and fails until they are repaired', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     const [key = ''] = [...s3.memory.objects.keys()].filter((each) => each.endsWith('/app.bin'));
@@ -132,7 +132,7 @@ describe('one run of the vault copy', () => {
     expect((await proof(second)).status).toBe('proven');
   });
 
-  test('the vault copy never mixes two different backup histories', async () => {
+  test('the off-site copy never mixes backups from two different vault histories', async () => {
     const { vault, second, turn } = fixture();
     await backUp(vault, 1);
     await runToyBackup({ vault: second, keys: generateKeys(), now: () => day(1) }, toSlot(day(1)));

@@ -14,7 +14,7 @@ import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 describe('listing the members of a deployed network', () => {
-  test('the delivery scheduler lists only members that are behind and have no delivery running', async () => {
+  test('uploads are scheduled only for consortium members that lack files and have no upload running', async () => {
     const { history, join, register, act, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('whole', 'lacking', 'busy', 'off');
@@ -28,7 +28,7 @@ describe('listing the members of a deployed network', () => {
     expect((await look()).pages).toEqual([['lacking', 'new']]);
   });
 
-  test('the delivery scheduler lists an up-to-date member if its destination was not checked for a week', async () => {
+  test('an up-to-date consortium member is scheduled for a bucket check after a week without one', async () => {
     const { history, join, look, turn, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('whole');
@@ -41,7 +41,7 @@ describe('listing the members of a deployed network', () => {
     expect((await look()).pages).toEqual([]);
   });
 
-  test('the delivery scheduler lists a member whose delivery has ended if it is still behind', async () => {
+  test('a consortium member that still lacks files after its upload is scheduled again', async () => {
     const { history, join, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('served', 'passed-over', 'at-work');
@@ -54,7 +54,7 @@ describe('listing the members of a deployed network', () => {
     expect(found.pages).toEqual([['passed-over']]);
   });
 
-  test('the delivery scheduler counts locally served members, but never lists them', async () => {
+  test('consortium members served from outside AWS appear in the metrics, but get no upload from AWS', async () => {
     const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
@@ -69,7 +69,7 @@ describe('listing the members of a deployed network', () => {
     expect(gauges).toMatchObject({ 'MemberLag folder': 7200, 'MemberLag moved': 7200, 'MemberLag lacking': 7200 });
   });
 
-  test('the delivery scheduler counts the unhealthy members, including damaged registrations', async () => {
+  test('the upload scheduler counts unhealthy consortium members, including damaged registrations', async () => {
     const { history, join, look, turn, gauges, storeOf, later, vault } = createDeployedDelivery();
     await join('fine', 'refusing', 'lagging', 'edited');
     later(60);
@@ -89,7 +89,7 @@ describe('listing the members of a deployed network', () => {
     expect((gauges['MembersLagging'] ?? 0) + (gauges['BackfillsStalled'] ?? 0)).toBe(1);
   });
 
-  test('only members whose deliveries are late get their own metrics', async () => {
+  test('only consortium members whose uploads are late get their own metrics', async () => {
     const { history, join, act, look, turn, gauges, later } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('bcd'));
     await join('whole', 'part', 'off', 'new');
@@ -110,7 +110,7 @@ describe('listing the members of a deployed network', () => {
     expect(gauges['MemberBytes part']).toBeGreaterThan(4);
   });
 
-  test('the delivery scheduler reads only each member’s newest receipt, and members in parallel', async () => {
+  test('the upload scheduler reads consortium members in parallel, and only their newest upload record', async () => {
     const { vault, history, join, look, turn } = createDeployedDelivery();
     const members = Array.from({ length: 8 }, (_, n) => `bank-${n}`);
     await join(...members);
@@ -139,7 +139,7 @@ describe('listing the members of a deployed network', () => {
     expect(most).toBeGreaterThan(members.length / 2);
   });
 
-  test('a member with damaged receipts delays no other, and counts as needing attention', async () => {
+  test('a consortium member with damaged upload records is flagged, and delays no other', async () => {
     const { history, join, look, turn, gauges, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('damaged', 'lacking');
@@ -150,7 +150,7 @@ describe('listing the members of a deployed network', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
-  test('the delivery scheduler leaves most of a new account’s ten concurrent Lambdas for backups', async () => {
+  test('uploads to members leave most of a new AWS account’s ten concurrent Lambdas for backups', async () => {
     const { history, join, look, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join(...[...'abcde'].map((letter) => `bank-${letter}`));
@@ -162,7 +162,7 @@ describe('listing the members of a deployed network', () => {
     expect(await look(wait, 1000)).toMatchObject({ pages: [{ length: 5 }], more: false });
   });
 
-  test('the delivery scheduler lists no more members than fit into a state, and says that there are more', () => {
+  test('the upload scheduler caps its member list to fit a Step Functions state, and flags that more remain', () => {
     const count = MEMBERS_PER_PAGE * MAX_MEMBER_PAGES;
     const ids = Array.from({ length: count + 1 }, (_, n) => MemberId.parse(`${n}-`.padEnd(39, 'x') + String(n % 10)));
     const found = paginateMembers(ids);
@@ -170,7 +170,7 @@ describe('listing the members of a deployed network', () => {
     expect(Buffer.byteLength(JSON.stringify({ ...found, members: 10_000 }))).toBeLessThan(256 * 1024);
   });
 
-  test('the delivery scheduler starts each member’s execution under a name that is the same within the minute', async () => {
+  test('a member’s upload execution gets the same name if started twice within a minute', async () => {
     const started: [string, object][] = [];
     const start = async (name: string, input: object) => {
       started.push([name, input]);
@@ -181,7 +181,7 @@ describe('listing the members of a deployed network', () => {
     expect(started).toEqual([['bank-a_20261129T1234', { member: 'bank-a' }]]);
   });
 
-  test('the delivery scheduler restarts a member within the minute if its execution has ended, and starts the rest too', async () => {
+  test('a member’s upload is restarted under a new execution name if this minute’s has already ended', async () => {
     const ended = ['bank-a_20261129T1234', 'bank-a_20261129T1234_2'];
     const started: string[] = [];
     const start = async (name: string) => {
@@ -204,7 +204,7 @@ describe('listing the members of a deployed network', () => {
 });
 
 describe('reading back on AWS', () => {
-  test('re-reading runs once a day for up-to-date members that allow reads', async () => {
+  test('files in a consortium member’s bucket are re-verified daily if the member allows reads', async () => {
     const { history, join, joinReadable, look, turn, later, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await join('closed');
@@ -222,7 +222,7 @@ describe('reading back on AWS', () => {
     expect([...storeOf('open').keysRead].sort()).toEqual([...storeOf('open').objects.keys()].sort());
   });
 
-  test('re-reading suspends a member whose copy has a changed byte, and counts it for the alarm', async () => {
+  test('a consortium member is suspended and counted for the alarm if a file in its bucket has changed', async () => {
     const { history, joinReadable, look, turn, later, storeOf, vault, gauges } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await joinReadable('open');
@@ -234,7 +234,7 @@ describe('reading back on AWS', () => {
     expect(gauges['MembersSuspended']).toBe(1);
   });
 
-  test('the destination check detects whether we may read the member’s files', async () => {
+  test('checking a consortium member’s bucket detects whether we may read its files', async () => {
     const { act, turn, vault, storeOf } = createDeployedDelivery();
     for (const [member, grantsReads] of [
       ['open', true],
@@ -249,7 +249,7 @@ describe('reading back on AWS', () => {
 });
 
 describe('one delivery run for one member', () => {
-  test('a delivery checks a newly registered destination before writing, and then delivers', async () => {
+  test('a consortium member’s new bucket is checked before the first upload', async () => {
     const { history, act, turn, held, shared, vault, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -269,7 +269,7 @@ describe('one delivery run for one member', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a delivery stops at its time limit, and reports that more remains', async () => {
+  test('an upload to a consortium member stops at its time limit, and reports that files remain', async () => {
     const { history, join, turn, storeOf, later } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -279,12 +279,12 @@ describe('one delivery run for one member', () => {
     expect(await turn('bank-a')).toMatchObject({ outcome: 'whole', more: false });
   });
 
-  test('a delivery does nothing for an unknown member', async () => {
+  test('nothing is uploaded for an unknown consortium member', async () => {
     const { turn } = createDeployedDelivery();
     expect(await turn('nobody')).toMatchObject({ outcome: 'off', objects: 0 });
   });
 
-  test('a delivery does nothing for a locally served member: no check, file or suspension', async () => {
+  test('the upload Lambda does not check, fill or suspend a member that is served from outside AWS', async () => {
     const { history, join, turn, storeOf, later, vault, elsewhere } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('folder');
@@ -296,7 +296,7 @@ describe('one delivery run for one member', () => {
     expect(storeOf('folder').objects.size).toBe(0);
   });
 
-  test('a delivery checks a destination after a week, even if the delivery is incomplete', async () => {
+  test('a consortium member’s bucket gets its weekly check even while uploads are still pending', async () => {
     const { history, join, turn, storeOf, later, vault } = createDeployedDelivery();
     await join('bank-a');
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
@@ -307,7 +307,7 @@ describe('one delivery run for one member', () => {
     expect((await readMember(vault, 'bank-a'))?.value.fault?.name).toBe('OVERWRITABLE');
   });
 
-  test('a delivery checks a destination again after a week, and suspends one that allows overwrites', async () => {
+  test('the weekly check suspends a consortium member whose bucket allows overwrites', async () => {
     const { history, join, turn, storeOf, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -329,7 +329,7 @@ describe('destinations of a deployed delivery', () => {
   const to = (destination: Member['destination']) => ({ member: 'bank-a', destination }) as Member;
   const bucket = { kind: 'bucket', bucket: 'b-1', region: 'eu-central-1', account: '333333333333' } as const;
 
-  test('a deployed delivery allows only a bucket in the member’s listed account', () => {
+  test('the upload Lambda writes only to a bucket in the member’s configured AWS account', () => {
     expect(validateAwsDestination(to(bucket), { 'bank-a': '333333333333' })).toEqual(bucket);
     const faultOf = (
       destination: Member['destination'],
@@ -345,12 +345,12 @@ describe('destinations of a deployed delivery', () => {
     expect(faultOf(null)).toBe('NOT_ON_AWS');
   });
 
-  test('only members with a bucket in their listed account get a deployed delivery', () => {
+  test('only consortium members with a bucket in their configured account get uploads from AWS', () => {
     const others = [{ ...bucket, endpoint: 'http://127.0.0.1' }, { kind: 'folder', path: '/tmp' } as const, null];
     expect([bucket, ...others].map(isAwsBucketDestination)).toEqual([true, false, false, false]);
   });
 
-  test('a destination outside the member’s listed account is suspended, and a check reports it', async () => {
+  test('a consortium member is suspended if its bucket is outside its configured AWS account', async () => {
     const { history, join, run, vault, registry } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -368,7 +368,7 @@ describe('destinations of a deployed delivery', () => {
 });
 
 describe('a member’s change during its delivery', () => {
-  test('a member’s change during its delivery starts another round, while the delivery’s own writes do not', async () => {
+  test('an upload runs again if the member changes its settings meanwhile, and not otherwise', async () => {
     const { history, second, join, asked, turn, held, shared, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -388,7 +388,7 @@ describe('a member’s change during its delivery', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a delivery does not fail if the checked destination was replaced meanwhile', async () => {
+  test('an upload does not fail if the member registers another bucket during the bucket check', async () => {
     const { history, asked, turn, storeOf, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     const register = (path: string) => asked('bank-a', { what: 'register', destination: { kind: 'folder', path } });

@@ -10,7 +10,7 @@ const doesNotAnswer = async () => {
 };
 
 describe('a delivery to an unresponsive member', () => {
-  test('delivery reports why a new destination could not be checked, until the check succeeds', async () => {
+  test('the reason why a member’s new bucket could not be checked is reported until a check succeeds', async () => {
     const { act, turn, look, vault, storeOf } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
@@ -23,7 +23,7 @@ describe('a delivery to an unresponsive member', () => {
     expect(await member()).toMatchObject({ state: 'checked', check: { faults: [] }, fault: null });
   });
 
-  test('a member that misses its weekly check is degraded, retried with backoff, and recovers', async () => {
+  test('a member whose weekly bucket check fails is marked degraded, retried with backoff, and recovers', async () => {
     const { history, join, turn, look, storeOf, later, vault } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await history.seal(bytes('a'));
@@ -42,7 +42,7 @@ describe('a delivery to an unresponsive member', () => {
     expect(await member()).toMatchObject({ state: 'active', fault: null, retry: null });
   });
 
-  test('delivery retries hourly while a member’s store stays unreachable', async () => {
+  test('uploads are retried hourly while a consortium member’s bucket stays unreachable', async () => {
     const { history, join, turn, look, storeOf, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -56,7 +56,7 @@ describe('a delivery to an unresponsive member', () => {
     }
   });
 
-  test('delivery retries a failed member at once on request', async () => {
+  test('a failed upload to a consortium member’s bucket is retried at once on request', async () => {
     const { history, join, turn, act, look, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -69,7 +69,7 @@ describe('a delivery to an unresponsive member', () => {
     expect(await turn('bank-a')).toMatchObject({ outcome: 'whole' });
   });
 
-  test('a suspended member keeps its recorded fault if its check gets no answer', async () => {
+  test('a suspended consortium member keeps its suspension reason if its bucket does not answer a check', async () => {
     const { register, act, turn, storeOf, vault } = createDeployedDelivery();
     await register('bank-a');
     await act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } });
@@ -82,7 +82,7 @@ describe('a delivery to an unresponsive member', () => {
     });
   });
 
-  test('delivery clears a member’s failure even if it is already up to date', async () => {
+  test('a consortium member’s upload failure is cleared even if there is nothing left to upload', async () => {
     const { history, join, turn, look, act, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -97,7 +97,7 @@ describe('a delivery to an unresponsive member', () => {
 });
 
 describe('a delivery picks up changes made while it runs', () => {
-  test('a backup that finishes while a member’s files are re-read is delivered once', async () => {
+  test('a backup that finishes while a member’s bucket is being re-verified is uploaded once', async () => {
     const { history, joinReadable, turn, storeOf, held, shared } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await joinReadable('bank-a');
@@ -117,7 +117,7 @@ describe('a delivery picks up changes made while it runs', () => {
   test.each([
     ['on again while what it has is written down', true],
     ['and left so', false],
-  ])('a member that is disabled during its delivery, %s', async (_, again) => {
+  ])('an upload handles a consortium member that is disabled midway, %s', async (_, again) => {
     const { vault, history, join, turn, act, storeOf, later, held, shared } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -141,7 +141,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect(held('bank-a').length === shared().length).toBe(again);
   });
 
-  test('delivery picks up a requested check and a newly added chain, even without read-back', async () => {
+  test('a running upload notices that the member has added a chain and requested a bucket check', async () => {
     const { history, second, join, turn, act, storeOf, held, shared, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('b'));
@@ -160,7 +160,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect((await readMember(vault, 'bank-a'))?.value.checkAsked).toBeUndefined();
   });
 
-  test('delivery picks up a destination registered while the previous one was being checked', async () => {
+  test('an upload notices a bucket that the member registers while its previous one is being checked', async () => {
     const { act, turn, storeOf, vault } = createDeployedDelivery();
     const to = (path: string) => ({ what: 'register', destination: { kind: 'folder', path } }) as const;
     await act('bank-a', to('/first'));
@@ -186,7 +186,7 @@ describe('a delivery with a damaged chain', () => {
     return fixture;
   }
 
-  test('with one chain damaged, the other chains are delivered completely, and then the run fails', async () => {
+  test('with one chain’s backup damaged, a member still gets the other chains before the upload fails', async () => {
     const { turn, held, shared, storeOf, later } = await damagedFixture();
     storeOf('bank-a').onPut = () => later(20);
     let turns = 0;
@@ -197,13 +197,13 @@ describe('a delivery with a damaged chain', () => {
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
   });
 
-  test('a delivery with a damaged chain re-reads the delivered files before it fails', async () => {
+  test('an upload that hits a damaged chain backup re-verifies the member’s files before it fails', async () => {
     const { turn, storeOf } = await damagedFixture();
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
     expect(storeOf('bank-a').keysRead).not.toEqual([]);
   });
 
-  test('a delivery with only a damaged chain left ends, even if a round has no time for anything', async () => {
+  test('an upload with only a damaged chain backup left fails instead of looping, even with no time left', async () => {
     const { turn } = await damagedFixture();
     await turn('bank-a').catch(() => {});
     await expect(turn('bank-a', 0)).rejects.toMatchObject({ kind: 'violation' });

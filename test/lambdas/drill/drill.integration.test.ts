@@ -109,7 +109,7 @@ describe('after a failed restore test', () => {
     expect(record?.steps.at(-1)?.text).toContain('InstanceQuotaExceeded');
   });
 
-  test('whatever a stopped restore test leaves is removed by the next one, of any node', async () => {
+  test('leftovers of an aborted restore test are removed by the next restore test of any node', async () => {
     const { steps } = fixture;
     const working = { ...steps };
     let leaving = 0;
@@ -156,7 +156,7 @@ describe('after a failed restore test', () => {
 });
 
 describe('the schedule of restore tests', () => {
-  test('the daily check starts a restore test if the last one is old or failed', async () => {
+  test('the daily schedule starts a restore test if the last one is old or failed', async () => {
     const frequent = createDrillFixture({ everyDays: 3 });
     await frequent.seal('2026-11-01T00:00:00Z');
     const numbers: number[] = [];
@@ -184,7 +184,7 @@ describe('the schedule of restore tests', () => {
   });
 });
 
-test('a second restore test of the node is refused, and the first one keeps its copies', async () => {
+test('a node’s second concurrent restore test is refused, and the first keeps its databases', async () => {
   fixture.running('first', 'toy-1');
   fixture.days(0.01);
   await expect(fixture.drill('person')).rejects.toMatchObject({
@@ -197,7 +197,7 @@ test('a second restore test of the node is refused, and the first one keeps its 
   expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
 });
 
-test('a restore test that is in flight during an upgrade continues without the new decryption step', async () => {
+test('a restore test started before an upgrade finishes without the newly added decryption step', async () => {
   const definition = loadBuiltWorkflow('drill');
   const { States } = definition;
   const opening = 'ForEachComponent';

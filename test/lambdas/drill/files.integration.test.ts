@@ -38,7 +38,7 @@ const stepOf = async (fixture: DrillFixture, component: string) =>
   (await fixture.newest())?.steps.find(({ name }) => name === `open ${component}`);
 
 describe('a restore test on AWS that may decrypt', () => {
-  test('a restore test on AWS decrypts the identities as well as restoring the databases', async () => {
+  test('a restore test on AWS decrypts the node’s keys as well as restoring its databases', async () => {
     const fixture = await createFixtureWith();
     await fixture.drill();
     const record = await fixture.newest();
@@ -47,7 +47,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'passed' });
   });
 
-  test('a restore test on AWS fails if the identities are cut, changed or missing', async () => {
+  test('a restore test on AWS fails if the node’s backed-up keys are truncated, changed or missing', async () => {
     const spoil: Readonly<Record<string, (bytes: Buffer) => Buffer | undefined>> = {
       cut: (bytes) => bytes.subarray(0, -5),
       changed: (bytes) => Buffer.concat([bytes.subarray(0, -1), Buffer.from([(bytes.at(-1) ?? 0) ^ 1])]),
@@ -64,7 +64,7 @@ describe('a restore test on AWS that may decrypt', () => {
     }
   });
 
-  test('a restore test on AWS fails if the identities do not belong to the restored database', async () => {
+  test('a restore test on AWS fails if the node’s keys do not belong to the restored database', async () => {
     const identities: Reading = { status: 'known', role: 'identities', identity: 'another', counters: [] };
     const fixture = await createFixtureWith({ identities });
     await fixture.drill();

@@ -47,14 +47,14 @@ describeWithPostgres('the Lambda in the isolated network', () => {
     return run(parseStepInput(drillRead, { host, port, user: 'master', password, queries }));
   };
 
-  test('the reader Lambda reads every database, also tables that the master user does not own', async () => {
+  test('the restore test’s Lambda reads every database, even tables that the master user does not own', async () => {
     const rows = [{ height: '7' }];
     expect(parseStepOutput(drillRead, await ask(PASSWORD))).toEqual({
       databases: { participant: { heights: [{ schema: 'public', status: 'rows', rows }] }, postgres: { heights: [] } },
     });
   });
 
-  test('the reader Lambda reports with a named error that the password is not in effect yet', async () => {
+  test('the restore test’s Lambda reports that a database’s new password is not in effect yet', async () => {
     await expect(ask('the-old-one')).rejects.toMatchObject({ name: 'WrongPassword' });
   });
 });

@@ -19,7 +19,7 @@ describe('the history of a chain, to the operator', () => {
     return fixture;
   };
 
-  test('the operator’s chain history matches a member’s, even for an unconfigured chain or before the first run', async () => {
+  test('the API lists the same chain backups for the operator as for a consortium member', async () => {
     const fixture = await sealed();
     const all = (await fixture.call(OPERATOR, 'GET', listing)).json;
     expect(all).toEqual((await fixture.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium')).json);
@@ -83,7 +83,7 @@ describe('the history of a chain, to the operator', () => {
     expect(fixture.failures).toEqual([]);
   });
 
-  test('the members’ API offers no download for an object that a manifest cites elsewhere', async () => {
+  test('the API offers no download of a file outside the chain’s folder, even if a manifest lists it', async () => {
     const fixture = await sealed();
     const key = 'chain/consortium/manifests/00000003.json';
     const second = Buffer.from(fixture.vault.objects.get('chain/consortium/manifests/00000002.json') ?? '');
@@ -122,7 +122,7 @@ describe('the history of a chain, to the operator', () => {
   );
 
   test.each([listing, download(1, 'chain/consortium/slot-1-block-0-0.rlp')])(
-    'the operator’s chain history is denied to members, outsiders and unsigned requests: %s',
+    'the operator’s list of chain backups is denied to members, outsiders and unsigned requests: %s',
     async (url) => {
       const fixture = await sealed();
       for (const who of [BANK_A, STRANGER, undefined]) {

@@ -16,7 +16,7 @@ describe('a member that leaves', () => {
     return fixture;
   };
 
-  test('a member that leaves gets no more deliveries, keeps its registered destination, and can leave only once', async () => {
+  test('a member that leaves the consortium gets no more uploads, and cannot leave twice', async () => {
     const fixture = await joined();
     const left = await leave(fixture);
     expect(left).toMatchObject({ status: 200, json: { state: 'left', environmentBackupTarget: false, n: 4 } });
@@ -29,7 +29,7 @@ describe('a member that leaves', () => {
     );
   });
 
-  test('a member that leaves can register again from the start, within the usual daily limit', async () => {
+  test('a consortium member that left can register again, within the daily limit of registrations', async () => {
     const fixture = await joined();
     await leave(fixture);
     const back = await fixture.call(BANK_A, 'PUT', put, BUCKET);
@@ -42,14 +42,14 @@ describe('a member that leaves', () => {
     expect(statuses).toEqual([...Array.from({ length: 8 }, () => 200), 429]);
   });
 
-  test('a member can leave even after reaching the daily limit of changes', async () => {
+  test('a consortium member can leave even after reaching its daily limit of API changes', async () => {
     const fixture = await joined();
     for (let n = 0; n < 200; n++) await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: n % 2 === 0 });
     expect((await fixture.call(BANK_A, 'PATCH', one, { chains: ['consortium'] })).status).toBe(429);
     expect((await leave(fixture)).json.state).toBe('left');
   });
 
-  test('a member cannot bypass an operator’s decision by leaving', async () => {
+  test('a consortium member cannot undo an operator’s decision about it by leaving', async () => {
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     const suspended = await joined();
     const fault = { name: 'SUSPENDED', message: 'm', remedy: 'r' };
@@ -65,7 +65,7 @@ describe('a member that leaves', () => {
     expect((await removed.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);
   });
 
-  test('leaving without being registered returns an error that says so', async () => {
+  test('the members’ API tells an unregistered member that tries to leave that it is not registered', async () => {
     expect(await leave(createApiFixture())).toMatchObject({ status: 404, json: { error: { name: 'NotRegistered' } } });
   });
 });
@@ -78,7 +78,7 @@ describe('a member that the operator has removed', () => {
     return fixture;
   };
 
-  test('a member that left can read neither the history nor the chains’ heights', async () => {
+  test('a member that left the consortium can read neither the backup list nor the block heights', async () => {
     const fixture = await takenOut();
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     expect(await fixture.call(BANK_A, 'GET', `${one}/history`)).toMatchObject(refused);
@@ -104,7 +104,7 @@ describe('a member that the operator has removed', () => {
   });
 });
 
-test('a bucket that nothing can be delivered to is refused when it is registered', async () => {
+test('a consortium member cannot register a bucket in another AWS partition', async () => {
   const answer = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, region: 'cn-north-1' });
   expect(answer).toMatchObject({ status: 400, json: { error: { message: expect.stringContaining('partition') } } });
 });

@@ -15,7 +15,7 @@ const put = '/members/bank-a/destination';
 const one = '/members/bank-a';
 
 describe('a member that registers itself', () => {
-  test('a member registers a bucket under its authenticated account, and gets nothing until it opts in', async () => {
+  test('a consortium member registers a bucket in its own account, and gets no files until it opts in', async () => {
     const fixture = createApiFixture();
     const { status, json } = await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect({ status, json }).toMatchObject({
@@ -38,7 +38,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
   });
 
-  test('asking for all files again counts as a new registration, within the daily limit', async () => {
+  test('a member’s request to resend all files counts toward its daily limit of registrations', async () => {
     const fixture = createApiFixture();
     const { json } = await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -49,7 +49,7 @@ describe('a member that registers itself', () => {
     expect(await again()).toMatchObject({ status: 429, json: { error: { name: 'TooManyActs' } } });
   });
 
-  test('two concurrent registrations give two consecutive versions, and one bucket wins', async () => {
+  test('two concurrent bucket registrations by one member are stored in order, and one bucket wins', async () => {
     const fixture = createApiFixture();
     const asked = ['one', 'two'].map((bucket) =>
       fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-${bucket}` }),
@@ -60,7 +60,7 @@ describe('a member that registers itself', () => {
     expect(versions[1]?.value.previous).toBe(versions[0]?.sha256);
   });
 
-  test('too many registrations are refused for the day, for that member only', async () => {
+  test('a consortium member that registers too often is refused for the day, and others are not', async () => {
     const fixture = createApiFixture();
     const statuses = [];
     for (let n = 0; n < 11; n++)
@@ -71,7 +71,7 @@ describe('a member that registers itself', () => {
     expect((await fixture.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'a-bucket-12' })).status).toBe(200);
   });
 
-  test('a member’s changes are refused after too many in one day', async () => {
+  test('the API refuses a consortium member’s settings changes after too many in one day', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const statuses = [];
@@ -107,7 +107,7 @@ describe('a member that registers itself', () => {
     expect({ status, error: json.error }).toMatchObject({ status: 400, error: { name, remedy: expect.any(String) } });
   });
 
-  test('a member may name its own key, and a bucket name reserved for its account', async () => {
+  test('a consortium member may register its own KMS key, and a bucket name reserved for its account', async () => {
     const kmsKey = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd';
     const bucket = 'ledgers-222222222222-eu-west-1-an';
     const { json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, bucket, kmsKey });
@@ -116,7 +116,7 @@ describe('a member that registers itself', () => {
 });
 
 describe('a member that changes its entry', () => {
-  test('a member can opt in, pause, resume, and choose chains', async () => {
+  test('a consortium member can opt in to uploads, pause and resume them, and choose chains', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -131,7 +131,7 @@ describe('a member that changes its entry', () => {
     expect(await patched({ chains: null })).toMatchObject({ state: 'active', chains: null });
   });
 
-  test('a member can turn chain files on or off, and omitted settings stay unchanged', async () => {
+  test('a consortium member can turn block file uploads on or off, and omitted settings stay unchanged', async () => {
     const fixture = createApiFixture();
     expect((await fixture.call(BANK_A, 'PUT', put, BUCKET)).json.chainFiles).toBe(true);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -161,13 +161,13 @@ describe('a member that changes its entry', () => {
     { paused: true },
     { environmentBackupTarget: 'yes' },
     { chains: ['..'] },
-  ])('a member’s change is refused for %j', async (body) => {
+  ])('the API refuses a consortium member’s settings change of %j', async (body) => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     expect((await fixture.call(BANK_A, 'PATCH', one, body)).status).toBe(400);
   });
 
-  test('a requested check is recorded once, and stays pending until it runs', async () => {
+  test('a member’s request for a bucket check is recorded once, and stays pending until the check runs', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await updateMember(getOperatorRegistry(fixture), 'bank-a', PASSED_CHECK);
@@ -193,7 +193,7 @@ describe('a member that changes its entry', () => {
     }
   });
 
-  test('registering again ends a suspension caused by a fault, but never the operator’s', async () => {
+  test('registering a bucket again lifts a member’s automatic suspension, but never a manual one', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     const suspended = (name: string) => ({ what: 'suspend', fault: { name, message: 'm', remedy: 'r' } }) as const;
@@ -278,7 +278,7 @@ describe('anyone other than the member', () => {
 });
 
 describe('a request to the members’ API', () => {
-  test('an oversized or malformed request is refused before anything is read', async () => {
+  test('the members’ API refuses an oversized or malformed request before reading the vault', async () => {
     const fixture = createApiFixture();
     const bodies = [
       `"${'x'.repeat(9000)}"`,
@@ -320,7 +320,7 @@ describe('a request to the members’ API', () => {
 });
 
 describe('a member’s change through the API', () => {
-  test('a member’s change starts a check and a delivery at once, and a read does not', async () => {
+  test('a member’s settings change starts a bucket check and an upload at once, and a read does not', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
@@ -331,7 +331,7 @@ describe('a member’s change through the API', () => {
     expect(fixture.started).toHaveLength(3);
   });
 
-  test('each change starts its own check, even within a minute, and a no-op starts none', async () => {
+  test('each settings change by a member starts its own bucket check, and a no-op starts none', async () => {
     const fixture = createApiFixture();
     await fixture.call(BANK_A, 'PUT', put, BUCKET);
     await fixture.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
@@ -345,7 +345,7 @@ describe('a member’s change through the API', () => {
     expect(fixture.started.at(-1)).toBe('bank-a_20261101T0001_3');
   });
 
-  test('a change is stored and confirmed even if the deliveries cannot be started', async () => {
+  test('a member’s settings change is stored and confirmed even if the upload cannot be started', async () => {
     const fixture = createApiFixture();
     const failing = { start: async () => Promise.reject(new Error('throttled')) };
     Object.assign(fixture.ports, { deliveries: failing });

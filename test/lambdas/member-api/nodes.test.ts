@@ -81,7 +81,7 @@ describe('the backup of a chain', () => {
     },
   );
 
-  test('a chain’s settings that do not follow their previous version are reported as an error', async () => {
+  test('the API reports an error if a chain’s stored settings do not link to their previous version', async () => {
     const fixture = createApiFixture();
     await fixture.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await fixture.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });
@@ -93,7 +93,7 @@ describe('the backup of a chain', () => {
     expect((await fixture.call(OPERATOR, 'GET', URL)).status).toBe(500);
   });
 
-  test('the API reports a run’s scheduled time, current step and newest finished file', async () => {
+  test('the API reports a chain backup’s scheduled time, current step and newest finished file', async () => {
     const fixture = createApiFixture();
     const { vault } = fixture;
     const clock = { now: () => new Date() };

@@ -12,7 +12,7 @@ import { generateKeys } from '../../support/sets/toy-sets.ts';
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 
 describe('the receipts of a member', () => {
-  test('receipts are paged oldest first, each exactly as signed', async () => {
+  test('the API pages a member’s upload records oldest first, exactly as they were signed', async () => {
     const fixture = createApiFixture();
     const { signer } = generateKeys();
     await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
@@ -94,7 +94,7 @@ async function readableFixture() {
 }
 
 describe('a member’s read-back results', () => {
-  test('a member sees the read-back result for its current destination only, with the affected key', async () => {
+  test('a member’s status shows the last verification of its current bucket only, with the affected file', async () => {
     const { call, prove, leave, registered } = await readableFixture();
     const getReadBack = async () => (await call(BANK_A, 'GET', '/members/bank-a')).json.readBack;
     expect(await getReadBack()).toBeNull();
@@ -107,7 +107,7 @@ describe('a member’s read-back results', () => {
     expect(await getReadBack()).toBeNull();
   });
 
-  test('read-back results are paged oldest first, exactly as signed, including earlier destinations', async () => {
+  test('the API pages the signed verification results of all of a member’s buckets, oldest first', async () => {
     const { call, prove, signer, leave } = await readableFixture();
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json).toEqual({ proofs: [], next: null });
     for (let n = 1; n <= 51; n++) await prove({ bytes: n });
@@ -124,7 +124,7 @@ describe('a member’s read-back results', () => {
     }
   });
 
-  test('only the member itself can read its read-back results', async () => {
+  test('only a consortium member itself can read the verification results of its bucket', async () => {
     const { call, prove } = await readableFixture();
     await prove();
     const { status, json } = await call(BANK_B, 'GET', '/members/bank-a/proofs');
@@ -132,7 +132,7 @@ describe('a member’s read-back results', () => {
     expect((await call(BANK_A, 'GET', '/members/bank-a/proofs')).json.proofs).toHaveLength(1);
   });
 
-  test('a read-back result with an invalid signature is not returned', async () => {
+  test('the API withholds a bucket’s verification result if its signature is invalid', async () => {
     const { call, prove, vault, failures } = await readableFixture();
     for (let n = 1; n <= 3; n++) await prove({ bytes: n });
     const one = Buffer.from(vault.objects.get('proofs/bank-a/00000001.json') ?? []).toString();
@@ -144,7 +144,7 @@ describe('a member’s read-back results', () => {
 });
 
 describe('a chain’s history in the members’ API', () => {
-  test('a chain’s history is paged by manifest, with every file’s size and digest', async () => {
+  test('the API pages a chain’s backups, with every file’s size and digest', async () => {
     const fixture = createApiFixture();
     const history = new ToyHistory(fixture.vault);
     for (let n = 0; n < 52; n++) await history.seal(Buffer.from(`file ${n}`), Buffer.from(`and ${n}`));
@@ -161,7 +161,7 @@ describe('a chain’s history in the members’ API', () => {
     expect(rest).toMatchObject({ manifests: [{ seq: 51 }, { seq: 52 }], next: null });
   });
 
-  test('a chain’s history is available only for an existing chain that the member has chosen', async () => {
+  test('a consortium member can list backups only of existing chains that it subscribes to', async () => {
     const fixture = createApiFixture();
     const named = async (url: string) => (await fixture.call(BANK_A, 'GET', url)).json.error?.name;
     expect(await named('/members/bank-a/history')).toBe('NoSuchChain');
@@ -178,7 +178,7 @@ describe('a chain’s history in the members’ API', () => {
   });
 });
 
-test('a member’s status omits a damaged chain and shows the others', async () => {
+test('a consortium member’s status omits a chain with damaged backups, and shows the others', async () => {
   const fixture = createApiFixture();
   await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
   await new ToyHistory(fixture.vault).seal(Buffer.from('a'));

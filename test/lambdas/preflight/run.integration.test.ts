@@ -98,7 +98,7 @@ describe('a database that cannot be snapshotted', () => {
     },
   );
 
-  test('a stopped database, or one in an unknown state, is refused', async () => {
+  test('the pre-backup check refuses an RDS database that is stopped or in an unknown state', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', {}, holdStatus('stopped'));
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'SourceUnusable' });
@@ -112,7 +112,7 @@ describe('a database that cannot be snapshotted', () => {
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
   });
 
-  test('a busy database is waited for, but its permanent problems are still reported', async () => {
+  test('the pre-backup check waits for a busy RDS database, but still reports its permanent problems', async () => {
     const { rds, ask } = await account();
     rds.addInstance('c', { KmsKeyId: DEFAULT_KEY }, holdStatus('backing-up'));
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
@@ -126,7 +126,7 @@ describe('a database that cannot be snapshotted', () => {
   });
 });
 
-test('the snapshots that a run needs are counted per node from its components', () => {
+test('the snapshot quota check counts each node’s RDS instances and clusters', () => {
   const elsewhere = { elsewhere: { kind: 'postgres', at: 'somewhere' } };
   const node = {
     app: { rds: { instance: 'a' } },

@@ -80,7 +80,7 @@ async function expireInFirstVault(seq: number): Promise<void> {
 }
 
 describe('retention in the second account', () => {
-  test('retention in the second account deletes the copies of expired backups, and nothing else', async () => {
+  test('off-site retention deletes the copies of expired backups, and nothing else', async () => {
     await liveDays('manual', 'manual');
     fixture.there.addInstance('theirs');
     const Tags = fixture.copies()[0]?.shape.TagList ?? [];
@@ -97,7 +97,7 @@ describe('retention in the second account', () => {
     expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
   });
 
-  test('retention in the second account keeps daily backups that were all copied on one day', async () => {
+  test('off-site retention keeps daily backups even if all were copied on the same day', async () => {
     for (let day = 0; day < 4; day++) {
       await takeBackup();
       fixture.pass(day < 3 ? DAY : 0);
@@ -109,7 +109,7 @@ describe('retention in the second account', () => {
     expect(await prune({ daily: 4 })).toMatchObject({ kept: 8, removed: 0 });
   });
 
-  test('retention in the second account deletes no copy that was made before retention was configured', async () => {
+  test('off-site retention deletes no copy that was made before retention was configured', async () => {
     await liveDays('manual', 'manual');
     deployedAt = new Date(fixture.now().getTime() - 1000);
     await liveDays('manual', 'manual');
@@ -119,7 +119,7 @@ describe('retention in the second account', () => {
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
 
-  test('retention in the second account keeps a backup that was taken before an upgrade, and one on hold', async () => {
+  test('off-site retention keeps a pre-upgrade backup, and one that a user has protected from deletion', async () => {
     await liveDays('pre-upgrade', 'manual', 'manual', 'manual');
     const hold = { node: 'toy-1', seq: 2, by: 'ann', until: new Date('2030-01-01') };
     await placeRetentionHold(hold, { vault: fixture.second, clock: fixture });
@@ -127,7 +127,7 @@ describe('retention in the second account', () => {
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/4']);
   });
 
-  test('retention in the second account keeps the newest complete backup while each newer one lacks a snapshot', async () => {
+  test('off-site retention keeps the newest complete backup while every newer one lacks a snapshot', async () => {
     await liveDays('manual', 'manual', 'manual');
     const { snapshots, clusterSnapshots } = fixture.there.state;
     snapshots.delete([...snapshots.keys()][1] ?? '');
@@ -135,7 +135,7 @@ describe('retention in the second account', () => {
     expect(await prune()).toMatchObject({ removed: 0 });
   });
 
-  test('retention in the second account deletes no snapshot copy while only files arrive', async () => {
+  test('off-site retention does not count newer backups whose snapshots have not been copied', async () => {
     await liveDays('manual', 'manual', 'manual');
     for (let late = 0; late < 3; late++) {
       fixture.pass(5 * DAY);
@@ -148,7 +148,7 @@ describe('retention in the second account', () => {
     expect(await prune({ daily: 2 })).toMatchObject({ removed: 2 });
   });
 
-  test('retention in the second account keeps the copy that passed its test, and does not count one that failed', async () => {
+  test('off-site retention keeps the backup that passed a restore test, and does not count a failed one', async () => {
     await liveDays('manual', 'manual', 'manual', 'manual');
     const at = fixture.now().toISOString();
     const about = { format: 'ledgerhold/drill/1', network: 'toy-net', node: 'toy-1', manifest: 'a'.repeat(64) };
@@ -159,7 +159,7 @@ describe('retention in the second account', () => {
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/3', 'toy-1/4']);
   });
 
-  test('retention in the second account deletes files only when both retentions allow it, and they are not copied again', async () => {
+  test('off-site files are deleted only when both vaults’ retention allows it, and are not copied again', async () => {
     await liveDays('manual', 'manual', 'manual');
     const listReferences = () => [...fixture.second.objects.keys()].filter((key) => key.endsWith('.snapshot.json'));
     await expireInFirstVault(1);
@@ -179,7 +179,7 @@ describe('the second account’s own check', () => {
       { vault: fixture.second, clock: fixture },
     );
 
-  test('the second account’s check passes while backups arrive, and names the node when they stop', async () => {
+  test('the off-site account’s check passes while backups arrive, and names a node whose backups stop', async () => {
     await liveDays('manual');
     await expect(watch()).resolves.toEqual({});
     await expect(watch('never-copied')).rejects.toThrow('no recent backup of never-copied');
@@ -187,7 +187,7 @@ describe('the second account’s own check', () => {
     await expect(watch()).rejects.toMatchObject({ name: 'CopiesStopped', message: expect.stringContaining('toy-1') });
   });
 
-  test('the second account’s check fails if files arrive, but not their snapshots', async () => {
+  test('the off-site account’s check fails if a backup’s files arrive without its snapshots', async () => {
     await liveDays('manual');
     fixture.pass(2 * DAY);
     await takeBackup();

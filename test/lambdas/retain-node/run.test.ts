@@ -60,7 +60,7 @@ test('the retention step leaves no gap between backups longer than the ledger’
   expect(await gaps(short, { keepLast: 4 })).toEqual(['toy-1/1']);
 });
 
-test('backups of an earlier signing key expire if the policy names that key, and are kept otherwise', async () => {
+test('backups signed with an old key expire only if the retention policy names that key', async () => {
   const before = generateKeys();
   const now = generateKeys();
   const { vault, ports } = await fixture();

@@ -40,7 +40,7 @@ test('a chain’s backup finishes even if Step Functions never answers the reque
   expect(String(failure.mock.calls[0]?.[2])).toContain('Step Functions gave no answer');
 });
 
-test('a step waits at most 15 s for Step Functions, all attempts together', () => {
+test('a Lambda waits at most 15 s for Step Functions, including retries', () => {
   const { requestHandler, maxAttempts } = STEP_LIMITS;
   const each = requestHandler.connectionTimeout + requestHandler.socketTimeout;
   expect(each * maxAttempts).toBeLessThanOrEqual(15_000);

@@ -44,13 +44,13 @@ function take(component: string) {
 
 afterEach(() => void jest.useRealTimers());
 
-test('an unresponsive node fails the step with a named error before the Lambda times out', async () => {
+test('an unresponsive node fails the backup with a named error before the Lambda times out', async () => {
   jest.useFakeTimers();
   const failure = take('keys');
   await jest.advanceTimersByTimeAsync(5 * 60_000 - 1);
   expect(await failure).toMatchObject({ name: 'CaptureFailed', message: expect.stringContaining('4 minutes') });
 });
 
-test('a component that only the node’s own machine can back up is refused', async () => {
+test('a Lambda refuses to back up data that only the node’s own machine can reach', async () => {
   expect(await take('wallet-file')).toMatchObject({ name: 'NotInLambda' });
 });

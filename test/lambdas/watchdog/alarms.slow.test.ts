@@ -283,7 +283,7 @@ function damage(key: string, member: string): void {
 }
 
 describe('the watchdog, with the alarms as they are deployed', () => {
-  test('the watchdog raises no alarm while all is well, and publishes a metric for each', async () => {
+  test('the monitoring Lambda raises no alarm while all is well, and publishes each alarm’s metric', async () => {
     await sealAt(4);
     await sealAt(8);
     const { metrics } = await fixture.turn();
@@ -300,13 +300,13 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(raisedBy(metrics)).toEqual([...expected].sort());
   });
 
-  test('without any backup the watchdog reports no age, which raises an alarm', async () => {
+  test('a node without any backup raises an alarm, because its backup age metric is missing', async () => {
     fixture.now = new Date('2026-11-01T08:20:00Z');
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());
   });
 
-  test('a stopped watchdog raises its own alarm first, and then all that depend on it', () => {
+  test('if the monitoring Lambda stops, its own alarm fires first, then all that need its metrics', () => {
     const absent = ofSets.filter(
       (name) =>
         getCloudWatchAlarmRule(name).missing === 'breaching' &&
@@ -317,7 +317,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(new Set(raised.map(parseAlarmKind))).toEqual(new Set(absent));
   });
 
-  test('a disabled chain raises no alarm', async () => {
+  test('a chain whose backups are disabled raises no alarm', async () => {
     const idle = await startWatchdogFixture([]);
     try {
       const { metrics } = await idle.turn();
@@ -328,13 +328,13 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     }
   });
 
-  test('a single late watchdog run raises no alarm', async () => {
+  test('a single late run of the monitoring Lambda raises no alarm', async () => {
     await sealAt(8);
     const { metrics } = await fixture.turn();
     for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 
-  test('each watchdog alarm is raised by a simulated fault', () => {
+  test('each alarm of the monitoring Lambda is raised by a simulated fault', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
     const watched = ofSets.filter((name) => getCloudWatchAlarmRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));

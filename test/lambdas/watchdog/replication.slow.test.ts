@@ -96,7 +96,7 @@ describe('the alarm for RDS replication that differs from the config', () => {
   const BANK = 'ledgerhold-acme_bank_REPLICATION_UNSAFE';
   const replica = { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['standby'] };
 
-  test('the replication alarm is raised if a database lost its standby, or has another kind than configured', async () => {
+  test('the replication alarm fires if a database’s standby is missing or of the wrong kind', async () => {
     expect(await states(declared, databases({ MultiAZ: true }, replica))).toEqual({ [SYNC]: 'OK', [BANK]: 'OK' });
     expect(await states(declared, databases({ MultiAZ: false }, replica))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'OK' });
     expect(await states(declared, databases(replica, { MultiAZ: true }))).toEqual({ [SYNC]: 'ALARM', [BANK]: 'ALARM' });
@@ -110,7 +110,7 @@ describe('the alarm for RDS replication that differs from the config', () => {
     expect(await states(declared, rds)).toEqual({ [SYNC]: 'ALARM', [BANK]: 'OK' });
   });
 
-  test('the replication alarm exists only for nodes that declare replication, and replaces nothing in a stack', () => {
+  test('configuring replication for a node adds its alarms, and replaces no stack resource', () => {
     expect(alarmsIn(undeclared)).toEqual([]);
     expect(watchedIn(undeclared).map(({ replication }) => replication)).toEqual([undefined, undefined]);
     const added = Object.keys(declared).filter((id) => !(id in undeclared));

@@ -91,7 +91,7 @@ const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
 const SLOT = '2026-11-01T08:00:00Z';
 
 describe('one watchdog run', () => {
-  test('the watchdog measures each component’s age from the start of its backup, and reports what it could not measure', async () => {
+  test('the monitoring Lambda measures data age from a backup’s start, and reports what is unknown', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -135,7 +135,7 @@ describe('one watchdog run', () => {
     },
   );
 
-  test('the watchdog still checks the other nodes if one cannot be read', async () => {
+  test('the monitoring Lambda still checks the other nodes if one cannot be read', async () => {
     const vault = new WatchedVault();
     for (const node of ['toy-1', 'toy-2', 'toy-3']) await seal(vault, node, SLOT);
     vault.refused = 'toy-2';
@@ -148,7 +148,7 @@ describe('one watchdog run', () => {
     );
   });
 
-  test('an unexpected error fails the watchdog’s run only after everything else was measured', async () => {
+  test('an unexpected error fails the monitoring Lambda only after everything else was measured', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -158,7 +158,7 @@ describe('one watchdog run', () => {
     expect(values.has('KeysEndangered')).toBe(false);
   });
 
-  test('the watchdog does not count a backup as verified if its key is not the one in KMS', async () => {
+  test('the monitoring Lambda does not trust a backup signed with another key than the one in KMS', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -167,7 +167,7 @@ describe('one watchdog run', () => {
     expect(values.get('Damages toy-1')).toBe(1);
   });
 
-  test('the watchdog falls back to an older backup that is verified', async () => {
+  test('the monitoring Lambda falls back to an older backup if the newest does not verify', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', '2026-11-01T04:00:00Z');
     await seal(vault, 'toy-1', SLOT);
@@ -177,7 +177,7 @@ describe('one watchdog run', () => {
     expect(values.get('RpoAge toy-1 app')).toBe(540 + 14_400);
   });
 
-  test('the watchdog sees a run as in progress until its lease expires', async () => {
+  test('the monitoring Lambda treats a backup as running until its lock expires', async () => {
     const vault = new WatchedVault();
     const at = (time: string) => ({ vault, keys, now: () => new Date(time) });
     await createToySteps(at('2026-11-01T08:01:00Z'), buildToyRun(SLOT)).claim();
@@ -188,7 +188,7 @@ describe('one watchdog run', () => {
     expect(values.get('RunningFor toy-1')).toBe(0);
   });
 
-  test('the watchdog does not call a backup restorable whose volume snapshot it cannot look for, and pages nobody', async () => {
+  test('the monitoring Lambda reports a volume snapshot that it cannot see as unknown, and pages nobody', async () => {
     const vault = new WatchedVault();
     const steps = createToySteps({ vault, keys, now: () => new Date('2026-11-01T08:01:00Z') }, buildToyRun(SLOT));
     const { finish } = steps.ports.captures;
@@ -203,7 +203,7 @@ describe('one watchdog run', () => {
     expect(['FailedChecks', 'Unproven toy-1', 'RpoAge toy-1 app'].map((name) => values.get(name))).toEqual([0, 0, 540]);
   });
 
-  test('the watchdog trusts a snapshot reference only if RDS has the complete snapshot', async () => {
+  test('the monitoring Lambda trusts a snapshot backup only if RDS has the complete snapshot', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
@@ -234,7 +234,7 @@ describe('one watchdog run', () => {
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 
-  test('the watchdog reports an outdated identities secret 15 minutes after the backup, and not before', async () => {
+  test('the monitoring Lambda waits 15 minutes after a backup to report an outdated secret', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
@@ -257,7 +257,7 @@ describe('one watchdog run', () => {
     expect(await at('2026-11-01T08:20:00Z', 'two')).toBe(0);
   });
 
-  test('the watchdog reports the age and result of the newest signed restore test', async () => {
+  test('the monitoring Lambda reports the age and result of the newest signed restore test', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const drill = {
@@ -282,7 +282,7 @@ describe('one watchdog run', () => {
     expect(values.has('DrillAge toy-1')).toBe(false);
   });
 
-  test('the watchdog makes the same few calls however many backups exist, and reads few nodes at once', async () => {
+  test('the monitoring Lambda makes the same few calls however many backups exist', async () => {
     const vault = new WatchedVault();
     const many = Array.from({ length: 15 }, (_, n) => `toy-${n + 1}`);
     for (const node of many) await seal(vault, node, SLOT);

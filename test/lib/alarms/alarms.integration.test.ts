@@ -18,7 +18,7 @@ beforeAll(() => {
 });
 
 describe('the alarms of a network', () => {
-  test('a network’s alarms match the alarm table, with the expected number per node', () => {
+  test('the stack’s CloudWatch alarms match the alarm definitions, with the expected number per node', () => {
     const named = (part: string) => made.alarms.filter(({ AlarmName }) => AlarmName.includes(part));
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
@@ -83,7 +83,7 @@ describe('the alarms of a network', () => {
   });
 });
 
-test('each paging alarm notifies the pager itself, when it is raised and when it ends', () => {
+test('each urgent alarm notifies the pager topic directly, when it fires and when it clears', () => {
   const { template, alarms, idOf, backup } = made;
   const pager = idOf(backup.watch.topics.pages.topicArn);
   const paging = alarms.filter(({ AlarmName }) =>
@@ -108,7 +108,7 @@ function inputOf(schedule: Record<string, never> | undefined): unknown {
 }
 
 describe('the watchdog', () => {
-  test('the watchdog runs every 5 minutes with valid input, and ends before the next run', () => {
+  test('the monitoring Lambda runs every 5 minutes with valid input, and ends before the next run', () => {
     const [{ Properties: schedule } = { Properties: {} }] = Object.values(
       made.template.findResources('AWS::Scheduler::Schedule', ofWatchdog),
     );
@@ -117,7 +117,7 @@ describe('the watchdog', () => {
     made.template.hasResourceProperties('AWS::Lambda::Function', { Timeout: 280 });
   });
 
-  test('the watchdog gets the key of the identities’ secrets, and may describe it', () => {
+  test('the monitoring Lambda may describe the KMS key that encrypts the nodes’ secrets', () => {
     const [schedule] = Object.values(made.template.findResources('AWS::Scheduler::Schedule', ofWatchdog));
     const key = made.idOf(made.backup.storage.identitiesKey.keyArn);
     expect(made.backup.watch.watchdog.step.input.parse(inputOf(schedule?.['Properties'])).keys).toEqual([key]);
@@ -131,7 +131,7 @@ describe('the watchdog', () => {
     });
   });
 
-  test('the watchdog may read documents and descriptions, and neither write nor read an artifact or a secret', () => {
+  test('the monitoring Lambda may read backup metadata, but may not write, or read dumps or secrets', () => {
     const policies = made.template.findResources('AWS::IAM::Policy');
     const own = Object.entries(policies).filter(([id]) => id.includes('WatchdogRole'));
     const actions = own.flatMap(([, { Properties }]) =>

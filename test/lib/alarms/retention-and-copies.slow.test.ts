@@ -149,7 +149,7 @@ describe('RETENTION_SILENT', () => {
     }
   }
 
-  test('RETENTION_SILENT is not raised while one execution in two hours succeeds, whatever happens to its nodes', async () => {
+  test('RETENTION_SILENT is not raised if one retention run succeeds in two hours, even if nodes fail', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
   });
 

@@ -91,7 +91,7 @@ async function exportedBy(exportRange: string, chains: string, signers: readonly
   }
 }
 
-test('a deployed chain stores no block without a quorum, by the genesis in the config', async () => {
+test('the chain export Lambda stores no block that too few of the genesis file’s validators signed', async () => {
   const functions = Template.fromStack(stackFor('genesis.json')).findResources('AWS::Lambda::Function');
   const chains = Object.entries(functions).find(([id]) => id.includes('ExportRange'))?.[1].Properties.Environment
     .Variables.CHAINS as string;
@@ -102,7 +102,7 @@ test('a deployed chain stores no block without a quorum, by the genesis in the c
   expect(await exportedBy(step, chains, validators)).toMatchObject({ result: { blocks: 6 }, files: 2 });
 });
 
-test('a genesis that is missing is a warning', () => {
+test('a missing genesis file gives a warning at synthesis', () => {
   const found = Annotations.fromStack(stackFor('nowhere.json', { [UNBUNDLED]: true })).findWarning(
     '*',
     Match.stringLikeRegexp('seals are not checked: .*ENOENT'),

@@ -76,7 +76,7 @@ describe('a chain on AWS', () => {
     [1, false],
     [4, true],
   ])(
-    'a chain on AWS is started hourly even if configured for %i runs a day or off (%s), since the vault may override that',
+    'a chain’s AWS schedule fires hourly even if set to %i runs a day or off (%s), as settings can change',
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {
@@ -94,18 +94,18 @@ describe('a chain on AWS', () => {
     },
   );
 
-  test.each([0, 5, 1.5])('a chain on AWS is refused at %d times a day', (timesADay) => {
+  test.each([0, 5, 1.5])('deploying a chain to AWS is refused with %d backups a day', (timesADay) => {
     expect(() => appOf(chain({ timesADay }))).toThrow(/timesADay/);
   });
 
-  test('the schedule’s input is valid for the workflow', () => {
+  test('the chain backup schedule’s input is valid for its workflow', () => {
     const [schedule] = Object.values(template.findResources('AWS::Scheduler::Schedule'));
     const { run } = JSON.parse(schedule?.['Properties'].Target.Input);
     expect(ChainRunRequest.parse({ ...run, slot: '2026-11-24T06:00:00Z' })).toMatchObject({ node: 'consortium' });
     expect(run.slot).toBe('<aws.scheduler.scheduled-time>');
   });
 
-  test('a chain on AWS is watched by the watchdog of the network, and has its alarms', () => {
+  test('a chain on AWS is covered by the monitoring Lambda, and has its own alarms', () => {
     const inputs = Object.entries(main.findResources('AWS::Scheduler::Schedule'))
       .filter(([id]) => id.includes('Watchdog'))
       .map(([, { Properties }]) => watchdog.input.parse(JSON.parse(Properties.Target.Input)));
@@ -117,7 +117,7 @@ describe('a chain on AWS', () => {
       expect(names).toContain(`ledgerhold-acme_${name}`);
   });
 
-  test('a chain whose nodes are reachable only locally is refused', () => {
+  test('deploying a chain to AWS is refused if its nodes are reachable only locally', () => {
     expect(() => appOf(chain({ monitor: { rpc: { env: 'RPC' } } }))).toThrow(/a Lambda cannot read/);
   });
 
@@ -139,7 +139,7 @@ describe('a chain on AWS', () => {
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
-  test('a chain in a private network waits for its three Lambdas, which become inactive after 14 idle days', () => {
+  test('a chain backup in a VPC waits for its three Lambdas, which AWS deactivates after 14 idle days', () => {
     const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
     const retries = (of: Template) =>
       JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);

@@ -49,7 +49,7 @@ const readPublishedConfig = (template: Template) =>
   JSON.parse(flattenIntrinsics(template.toJSON()['Outputs'].LedgerholdConfig.Value) as string);
 const login = { url: 'https://v.example.com/api/validator', tokenUrl: 'https://a.example.com/token', clientId: 'me' };
 
-test('a network defined in YAML and in props gives the same resources', () => {
+test('a deployment defined in YAML or in CDK props gives the same resources', () => {
   const file = join(folder, 'ledgerhold.yaml');
   writeFileSync(
     file,
@@ -181,7 +181,7 @@ describe('with resources that the app defines', () => {
     expect(listDecryptableKeys(/Watchdog/)).toEqual(['<OwnKey>']);
   });
 
-  test('the app’s database admits the dump tasks, and its KMS key admits the second account', () => {
+  test('the CDK construct opens the user’s database to dump tasks, and its KMS key to the off-site account', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroupIngress', {
       Description: 'Ledgerhold backs up validator-1',
     });
@@ -191,14 +191,14 @@ describe('with resources that the app defines', () => {
     expect(backup.secondVaultStack?.account).toBe('222222222222');
   });
 
-  test('the app’s own bucket is the vault, and overwrites are denied only under its prefix', () => {
+  test('a user’s own bucket can store the backups, with overwrites denied only under their prefix', () => {
     template.resourceCountIs('AWS::S3::Bucket', 1);
     const denied = listStatements(template, 'AWS::S3::BucketPolicy', /^Own/).flatMap(({ Resource }) => Resource);
     expect(denied).toContain('<Own>/acme/*');
     expect(denied).not.toContain('<Own>/*');
   });
 
-  test('each alarm notifies the app’s own topic once, without a warning about missing receivers', () => {
+  test('each alarm notifies the user’s own SNS topic once, with no warning about missing recipients', () => {
     template.resourceCountIs('AWS::SNS::Topic', 1);
     const alarms = Object.entries(template.findResources('AWS::CloudWatch::Alarm')).filter(
       ([id]) => !id.startsWith('Loss'),
@@ -210,13 +210,13 @@ describe('with resources that the app defines', () => {
     Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('ledgerhold:'));
   });
 
-  test('a reader cannot decrypt backups, and nobody is granted a deletion', () => {
+  test('read access to backups does not include decryption, and no grant includes deletion', () => {
     expect(listDecryptableKeys(/^Reader/)).toEqual(['<OwnKey>']);
     expect(listDecryptableKeys(/^OnCall/)).toContain('<BackupLedgerBackupStorageEnvelopeKey>');
     expect(listActions(listPolicy(/^OnCall/)).filter((action) => /Delete/.test(action))).toEqual([]);
   });
 
-  test('the data loss of a node is that of its oldest component', () => {
+  test('a node’s data loss metric is the age of its least recently backed-up database', () => {
     const [alarm] = Object.values(
       template.findResources('AWS::CloudWatch::Alarm', { Properties: { Threshold: 3600, AlarmName: Match.absent() } }),
     );
@@ -237,18 +237,18 @@ describe('with resources that are known only later', () => {
   });
   const second = secondVaultStack as Stack;
 
-  test('a VPC that is not looked up yet lets `cdk` look it up', () => {
+  test('the CDK construct synthesizes with a VPC whose lookup is still pending', () => {
     expect((stack.node.root as App).synth().manifest.missing).toMatchObject([{ provider: 'vpc-provider' }]);
   });
 
-  test('tokens receive the first account’s alarms, and the second account is warned that it notifies nobody', () => {
+  test('alarm recipients given as CDK tokens apply to the main account only, with a warning', () => {
     const subscriptions = Object.values(Template.fromStack(stack).findResources('AWS::SNS::Subscription'));
     expect(subscriptions.map(({ Properties }) => Properties.Endpoint)).toEqual([{ Ref: 'Contact' }, { Ref: 'Pager' }]);
     Template.fromStack(second).resourceCountIs('AWS::SNS::Subscription', 0);
     Annotations.fromStack(second).hasWarning('*', Match.stringLikeRegexp('second account notifies nobody'));
   });
 
-  test('a setting that the deployment does not use is named', () => {
+  test('synthesis names a setting that the deployment does not use', () => {
     Annotations.fromStack(stack).hasWarning('*', Match.stringLikeRegexp('does not use notify.slack;'));
   });
 });

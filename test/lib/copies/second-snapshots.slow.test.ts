@@ -26,14 +26,14 @@ describe('the role that starts snapshot copies', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('the snapshot sharing role has a fixed name that the other account can trust, within IAM’s limits', () => {
+  test('the snapshot sharing role has a fixed, valid name that the off-site account can trust', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondRds"');
     const longest = NetworkName.parse('x'.repeat(40));
     expect(getSnapshotSharingRoleName(longest).length).toBeLessThanOrEqual(64);
     expect(getSecondAccountCopyRoleName(longest).length).toBeLessThanOrEqual(64);
   });
 
-  test('only one role of the first account may share snapshots, and only this network’s', () => {
+  test('only one role of the main account may share snapshots, and only this deployment’s', () => {
     const sharing = Object.entries(ours.findResources('AWS::IAM::Policy')).filter(([, policy]) =>
       /rds:Modify\w*Snapshot|rds:\*|"\*:\*"|rds:Modify\*/.test(JSON.stringify(policy)),
     );
@@ -46,7 +46,7 @@ describe('the role that starts snapshot copies', () => {
     ]);
   });
 
-  test('the snapshot sharing role creates, deletes and copies no snapshots itself, and reads only snapshot references', () => {
+  test('the snapshot sharing role cannot create, delete or copy snapshots, and reads only their metadata', () => {
     expect(listActions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
       'rds:ModifyDBClusterSnapshotAttribute',
       'rds:ModifyDBSnapshotAttribute',
@@ -71,7 +71,7 @@ describe('the role that copies snapshots in the second account', () => {
   const own = listStatements(theirs, 'AWS::IAM::Policy', /SnapshotKeeper/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('the snapshot copy role trusts only one role of the first account', () => {
+  test('the off-site snapshot copy role trusts only one role of the main account', () => {
     const [keeper] = Object.values(theirs.findResources('AWS::IAM::Role')).map(({ Properties }) =>
       flattenIntrinsics(Properties),
     );
@@ -82,7 +82,7 @@ describe('the role that copies snapshots in the second account', () => {
     });
   });
 
-  test('the snapshot copy role may copy under its own names, but not delete, share, modify or restore', () => {
+  test('the snapshot copy role may copy to its own name prefix, but not delete, share, modify or restore', () => {
     expect(listActions(own).filter((action) => action.startsWith('rds:'))).toEqual([
       'rds:AddTagsToResource',
       'rds:CopyDBClusterSnapshot',
@@ -99,7 +99,7 @@ describe('the role that copies snapshots in the second account', () => {
     ]);
   });
 
-  test('the snapshot copy role decrypts with the first account’s keys and encrypts with the second vault’s, only through RDS', () => {
+  test('the snapshot copy role may use the source and off-site KMS keys only through RDS', () => {
     const ofKeys = own.filter(({ Action }) => [Action].flat().every((action) => action.startsWith('kms:')));
     expect(ofKeys).toHaveLength(3);
     for (const { Condition } of ofKeys) {
@@ -113,7 +113,7 @@ describe('the role that copies snapshots in the second account', () => {
     ).toEqual(['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom']);
   });
 
-  test('the role’s and key’s names match what the first account expects', () => {
+  test('the off-site role and KMS alias have the names that the main account’s Lambda expects', () => {
     theirs.hasResourceProperties('AWS::KMS::Alias', { AliasName: 'alias/ledgerhold-acme_Second' });
     const [copier] = Object.values(ours.findResources('AWS::Lambda::Function')).filter(
       ({ Properties }) => Properties.Environment?.Variables.SECOND_ROLE !== undefined,
@@ -135,19 +135,19 @@ describe('a run where there is a second vault', () => {
       ({ Action }) => Action === 'kms:DescribeKey',
     );
 
-  test('with a second vault, a backup refuses the default RDS key before the run and at each snapshot', () => {
+  test('with off-site copies, a backup refuses the default RDS key before starting and at each snapshot', () => {
     expect(environments(ours)).toEqual(['yes', 'yes']);
     const keys = { Resource: 'arn:aws:kms:eu-central-1:111111111111:key/*' };
     expect(looking(ours)).toMatchObject([keys, keys]);
   });
 
-  test('without a second vault, a backup does not check for the default RDS key', () => {
+  test('without off-site copies, a backup does not check for the default RDS key', () => {
     const alone = Template.fromStack(createStacks(null).main);
     expect(environments(alone)).toEqual(['no', 'no']);
     expect(looking(alone)).toEqual([]);
   });
 
-  test('every node group knows about the second vault', () => {
+  test('every backup stack is told that its backups are copied off-site', () => {
     expect(
       buildBackupProps(Config.parse({ ...BASE_CONFIG, secondVault: { s3: S3 }, nodes: [NODE, ISOLATED_NODE] })),
     ).toMatchObject([{ copiedElsewhere: true, secondVault: { bucket: 'acme-second' } }, { copiedElsewhere: true }]);

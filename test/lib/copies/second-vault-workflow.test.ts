@@ -33,13 +33,13 @@ function copying(turn: (n: number) => boolean, look: (n: number) => boolean = ()
 }
 
 describe('a run of the copy', () => {
-  test('the copy workflow repeats until everything is copied, and then succeeds', async () => {
+  test('the off-site copy workflow repeats until everything is copied, and then succeeds', async () => {
     const { run, turns } = copying((n) => n === 5);
     await run();
     expect(turns()).toBe(5);
   });
 
-  test('the copy workflow retries when a vault does not answer', async () => {
+  test('the off-site copy workflow retries when a bucket does not answer', async () => {
     const { run, turns } = copying((n) => {
       if (n === 1) throw new VaultUnavailable('away', 'Wait.');
       return true;
@@ -48,7 +48,7 @@ describe('a run of the copy', () => {
     expect(turns()).toBe(2);
   });
 
-  test('the copy workflow fails at once with a named error if the first vault is damaged', async () => {
+  test('the off-site copy workflow fails at once with a named error if the main vault is damaged', async () => {
     const { run, turns } = copying(() => {
       throw new CopyRefused(['sets/a/runs/b/c']);
     });
@@ -56,7 +56,7 @@ describe('a run of the copy', () => {
     expect(turns()).toBe(1);
   });
 
-  test('after copying all objects, the workflow polls the missing snapshots until none is pending', async () => {
+  test('after copying all files, the off-site workflow polls snapshot copies until none is pending', async () => {
     const { run, turns, looks } = copying(
       (n) => n === 2,
       (n) => n === 3,

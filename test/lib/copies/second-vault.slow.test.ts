@@ -27,12 +27,12 @@ const theirs = Template.fromStack(second);
 describe('the role that fills the second vault', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
 
-  test('the vault copy role has a fixed name that the other account can trust, within IAM’s limits', () => {
+  test('the off-site copy role has a fixed, valid name that the other account can trust', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondVault"');
     expect(getSecondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
   });
 
-  test('the vault copy role may read the first vault, and add, read and list in the second; nothing else', () => {
+  test('the off-site copy role may only read the main bucket, and add, read and list off-site', () => {
     expect(listActions(own)).toEqual([
       'kms:Decrypt',
       'kms:Decrypt',
@@ -57,7 +57,7 @@ describe('the role that fills the second vault', () => {
     ]);
   });
 
-  test('the vault copy role uses keys of the other account for that bucket, through S3, and for nothing else', () => {
+  test('the off-site copy role may use the other account’s KMS keys only through S3, for that bucket', () => {
     const [sealing] = own.filter(({ Action }) => [Action].flat().includes('kms:GenerateDataKey'));
     expect(sealing).toMatchObject({
       Resource: 'arn:aws:kms:eu-west-1:222222222222:key/*',
@@ -76,7 +76,7 @@ describe('the stack of the second vault', () => {
   const allowed = policy.filter(({ Effect }) => Effect === 'Allow');
   const about = (sid: string) => policy.find(({ Sid }) => Sid === sid);
 
-  test('the second vault’s stack is deployed to the other account and Region, and all its resources outlive it', () => {
+  test('the off-site stack is deployed to the other account and Region, and retains all its resources', () => {
     expect(second).toMatchObject({ stackName: 'Ledgerhold-acme-Second', terminationProtection: true });
     expect(second).toMatchObject({ account: S3.account, region: S3.region });
     for (const type of ['AWS::S3::Bucket', 'AWS::KMS::Key']) {
@@ -86,7 +86,7 @@ describe('the stack of the second vault', () => {
     }
   });
 
-  test('the second vault’s stack has the bucket of the config, with versions, locks, its own key and a log', () => {
+  test('the off-site bucket has the configured name, versioning, Object Lock, its own key and a log', () => {
     theirs.hasResourceProperties('AWS::S3::Bucket', {
       BucketName: 'acme-second',
       ObjectLockEnabled: true,
@@ -99,7 +99,7 @@ describe('the stack of the second vault', () => {
     theirs.allResourcesProperties('AWS::S3::Bucket', { AccessControl: Match.absent() });
   });
 
-  test('the second vault’s stack has its own alarm, and deletes nothing unless a retention is configured', () => {
+  test('the off-site stack has its own alarm, and deletes nothing unless retention is configured', () => {
     theirs.hasResourceProperties('AWS::CloudWatch::Alarm', {
       AlarmName: 'ledgerhold-acme_Second_SECOND_VAULT_BEHIND',
       TreatMissingData: 'breaching',
@@ -110,7 +110,7 @@ describe('the stack of the second vault', () => {
     );
   });
 
-  test('one role of the first account may add, read and list, another may record copies, and nothing else is allowed', () => {
+  test('the off-site bucket admits only named roles of the main account, each with minimal actions', () => {
     expect(listActions(allowed.filter(({ Sid = '' }) => Sid.startsWith('Filler')))).toEqual([
       's3:AbortMultipartUpload',
       's3:GetObject',
@@ -134,7 +134,7 @@ describe('the stack of the second vault', () => {
     expect(key[0]).toMatchObject({ Condition: { ArnEquals: { 'aws:PrincipalArn': ROLE } } });
   });
 
-  test('the second vault’s stack denies overwrites to everyone, and deletions to the first account', () => {
+  test('the off-site bucket denies overwrites to everyone, and deletions to the main account', () => {
     expect(about('OnlyWriteOnce')).toMatchObject({
       Effect: 'Deny',
       Action: 's3:PutObject',
@@ -148,7 +148,7 @@ describe('the stack of the second vault', () => {
     });
   });
 
-  test('denies the first account to record a restore test of the copies', () => {
+  test('the main account may not write restore test results into the off-site bucket', () => {
     expect(about('FirstAccountRecordsNoTests')).toMatchObject({
       Effect: 'Deny',
       Action: 's3:PutObject',
@@ -157,12 +157,12 @@ describe('the stack of the second vault', () => {
     });
   });
 
-  test('the second vault’s stack may be in the same account, whose owner then keeps the right to delete', () => {
+  test('the off-site bucket may be in the main account, whose owner then keeps the right to delete', () => {
     const same = createStacks({ ...S3, account: '111111111111' }).second;
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');
   });
 
-  test('the second vault’s stack keeps to the prefix of the config, as every other reader of the vault does', () => {
+  test('the off-site stack uses only the configured prefix of its bucket', () => {
     const { second: other } = createStacks({ ...S3, prefix: 'networks/acme' });
     if (other === undefined) throw new Error('no stack');
     const [adding] = listStatements(Template.fromStack(other), 'AWS::S3::BucketPolicy', /Vault/).filter(
@@ -171,7 +171,7 @@ describe('the stack of the second vault', () => {
     expect(adding?.Resource).toMatch(/\/networks\/acme\/\*$/);
   });
 
-  test('without a second vault on AWS there is no such stack, role, workflow or alarm', () => {
+  test('without an off-site bucket, no off-site stack, role, workflow or alarm is created', () => {
     for (const none of [null, { ...S3, endpoint: 'https://s3.example.com' }]) {
       const made = createStacks(none);
       expect(made.second).toBeUndefined();
@@ -227,27 +227,27 @@ describe('IAM, with the policies of both accounts', () => {
   const once = { 's3:if-none-match': '*', 's3:ObjectCreationOperation': 'true' };
   const OTHER = { principal: 'arn:aws:iam::111111111111:role/admin', policy: ALL };
 
-  test('the second vault’s policy lets the copy role add once, add parts, read and list', async () => {
+  test('the off-site bucket’s policy lets the copy role create new objects, upload parts, read and list', async () => {
     expect(await may('s3:PutObject', once)).toBe(true);
     expect(await may('s3:PutObject', { 's3:ObjectCreationOperation': 'false' })).toBe(true);
     expect(await may('s3:GetObject')).toBe(true);
     expect(await may('s3:ListBucket')).toBe(true);
   });
 
-  test('the second vault’s policy lets the copy role overwrite nothing, and denies requests without TLS', async () => {
+  test('the off-site bucket’s policy denies overwrites by the copy role, and requests without TLS', async () => {
     expect(await may('s3:PutObject', { 's3:ObjectCreationOperation': 'true' })).toBe(false);
     expect(await may('s3:GetObject', { 'aws:SecureTransport': 'false' })).toBe(false);
   });
 
   test.each(['s3:DeleteObject', 's3:DeleteObjectVersion', 's3:BypassGovernanceRetention', 's3:PutObjectLegalHold'])(
-    'the second vault’s policy does not let the copy role %s, whatever its own account allows',
+    'the off-site bucket’s policy does not let the copy role %s, whatever its own account allows',
     async (action) => {
       expect(await may(action)).toBe(false);
       expect(await may(action, {}, { policy: ALL, principal: ROLE })).toBe(false);
     },
   );
 
-  test('the snapshot role may record a copy’s location once, and write or delete nothing else', async () => {
+  test('the snapshot role may record an off-site copy’s location once, and change nothing else', async () => {
     const own = policyOf(listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
     const copy = { principal: COPIER, policy: own, key: 'sets/one/runs/slot/1/copies/participant.json' };
     expect(await may('s3:PutObject', once, copy)).toBe(true);
@@ -262,19 +262,19 @@ describe('IAM, with the policies of both accounts', () => {
     }
   });
 
-  test('the second vault’s policy admits nobody else from the first account, not even an administrator', async () => {
+  test('the off-site bucket denies all other principals of the main account, even administrators', async () => {
     for (const action of ['s3:GetObject', 's3:ListBucket', 's3:DeleteObject'])
       expect(await may(action, {}, OTHER)).toBe(false);
     expect(await may('s3:PutObject', once, OTHER)).toBe(false);
   });
 
-  test('the second vault’s policy lets the copy role do nothing that its own account does not allow', async () => {
+  test('the off-site bucket’s policy grants the copy role nothing that its own account does not allow', async () => {
     expect(await may('s3:GetObject', {}, { principal: ROLE, policy: policyOf([]) })).toBe(false);
   });
 });
 
 describe('the workflow that copies to the second vault', () => {
-  test('the deployed definition matches the build, and is valid States Language', () => {
+  test('the deployed off-site copy workflow matches the build, and is valid States Language', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
     expect(extractDefinitionWithStepNames(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
@@ -285,7 +285,7 @@ describe('the workflow that copies to the second vault', () => {
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
-  test('the copy workflow is started every hour by a role that may start nothing else', () => {
+  test('the off-site copy workflow is started hourly by a role that may start nothing else', () => {
     ours.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression: 'rate(1 hour)' });
     const starting = listStatements(ours, 'AWS::IAM::Policy', /SecondVaultScheduleRole/);
     expect(starting).toMatchObject([
@@ -318,7 +318,7 @@ describe('SECOND_VAULT_BEHIND', () => {
   });
 });
 
-test('cdk-nag has only acknowledged findings, in both accounts', () => {
+test('cdk-nag has only acknowledged findings in the main and off-site accounts’ stacks', () => {
   const { app } = createStacks();
   Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
   expect(() => app.synth()).not.toThrow();

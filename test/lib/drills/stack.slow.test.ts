@@ -37,7 +37,7 @@ if (own === undefined) throw new Error('there is no stack of drills');
 const template = Template.fromStack(own);
 
 describe('restore tests on AWS', () => {
-  test('restore tests on AWS get a separate protected stack, only if they are configured and a node is in RDS', () => {
+  test('restore tests get their own termination-protected stack, only if configured and a node uses RDS', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Drills', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
     expect(appOf({ every: '30 days' }, [dumped]).own).toBeUndefined();
@@ -49,7 +49,7 @@ describe('restore tests on AWS', () => {
     expect(after?.['Resources']).toEqual(before?.['Resources']);
   });
 
-  test('stack exports are the same with and without `open`, so that it can be switched off', () => {
+  test('switching decryption in restore tests on or off does not change the stack exports', () => {
     const [off, on] = [{}, { open: true }].map((more) => {
       const { app, stacks: all } = appOf({ every: '30 days', ...more });
       // References between stacks are made when the app is synthesized.
@@ -59,7 +59,7 @@ describe('restore tests on AWS', () => {
     expect(off).toEqual(on);
   });
 
-  test('a daily schedule checks each node with snapshots', () => {
+  test('each node with snapshots gets a daily schedule that starts a restore test if one is due', () => {
     const schedules = Object.values(template.findResources('AWS::Scheduler::Schedule'));
     expect(
       schedules.map(({ Properties }) => [Properties.ScheduleExpression, JSON.parse(Properties.Target.Input)]),
@@ -158,7 +158,7 @@ describe('the roles of a restore test', () => {
   const judge = (role: string, action: string, resource: string, context: Call['context'] = {}) =>
     iam({ role: `Drills/Steps/${role}`, action, resource, context });
 
-  test('a restore test’s roles may delete and change test copies, but never a node’s or another network’s database', async () => {
+  test('a restore test’s roles may change and delete its temporary databases, but no others', async () => {
     for (const [role, action] of [
       ['DrillClean', 'rds:DeleteDBInstance'],
       ['DrillCheck', 'rds:ModifyDBInstance'],
@@ -216,7 +216,7 @@ describe('the roles of a restore test', () => {
         .map(({ Action, Condition }) => [name, Action, Condition]),
     );
 
-  test('only one role may decrypt this network’s dumps and identities, and only if configured', async () => {
+  test('only one restore test role may decrypt dumps and node keys, and only if configured', async () => {
     const StringEquals = { 'kms:EncryptionContext:network': 'acme' };
     expect(decrypting({ every: '30 days', open: true })).toEqual([
       ['Drills/Steps/DrillOpen', 'kms:Decrypt', { StringEquals }],
@@ -225,7 +225,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillOpen', 's3:PutObject', 'arn:aws:s3:::Storage-Vault/acme/drills/one/1.json')).toBe(false);
   });
 
-  test('a restore test’s roles read no secret and no artifact', async () => {
+  test('a restore test’s database roles can read neither secrets nor dumps', async () => {
     const secret = `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:any-AbCdEf`;
     for (const role of ['DrillBegin', 'DrillClean', 'DrillRestore', 'DrillRead', 'DrillCheck']) {
       expect(await judge(role, 'secretsmanager:GetSecretValue', secret)).toBe(false);
@@ -235,7 +235,7 @@ describe('the roles of a restore test', () => {
   });
 });
 
-test('cdk-nag finds nothing in the stack', () => {
+test('the restore tests’ stack has no cdk-nag findings', () => {
   const checked = appOf({ every: '30 days' });
   Validations.of(checked.app).addPlugins(new AwsSolutionsChecks(checked.app));
   expect(() => checked.app.synth()).not.toThrow();

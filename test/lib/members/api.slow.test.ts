@@ -48,14 +48,14 @@ if (stack === undefined) throw new Error('there is no stack');
 const template = Template.fromStack(stack);
 
 describe('the API of members on AWS', () => {
-  test('the members’ API is a separate protected stack, created only if a member has an account', () => {
+  test('the members’ API gets its own termination-protected stack, only if a member has an AWS account', () => {
     expect(stack).toMatchObject({ stackName: 'Ledgerhold-acme-MemberApi', terminationProtection: true });
     expect(appOf([{ id: 'bank-a', folder: '/bank-a' }]).stack).toBeUndefined();
     // One that is switched off may leave.
     expect(appOf([member('bank-a', '222222222222', { enabled: false })]).stack).toBeDefined();
   });
 
-  test('the members’ API requires a signature for each method, and has no other paths', () => {
+  test('the members’ API requires IAM-signed requests for each method, and has no other paths', () => {
     const methods = Object.values(template.findResources('AWS::ApiGateway::Method')).map(
       ({ Properties }) => Properties,
     );
@@ -110,7 +110,7 @@ describe('the API of members on AWS', () => {
     expect(() => appOf([member('bank-a', '222222222222'), member('bank-a', '333333333333')])).toThrow(/same id/);
   });
 
-  test('the members’ API passes AwsSolutions, also with an aws-cdk-lib that knows a newer runtime', () => {
+  test('the members’ API passes cdk-nag, even if aws-cdk-lib knows a newer Lambda runtime', () => {
     Runtime.ALL.push(new Runtime('nodejs98.x', RuntimeFamily.NODEJS));
     // Another one: an app that was synthesized is not looked at again.
     const { app: checked } = appOf([member('bank-a', '222222222222')]);

@@ -33,7 +33,7 @@ const resources = (template: unknown) =>
   plainly(indexResourcesByType(template as Parameters<typeof indexResourcesByType>[0]));
 
 describe('a member’s bucket', () => {
-  test.each(VARIANTS)('the construct and the template give the same bucket, with %s', (_what, props) => {
+  test.each(VARIANTS)('the member bucket’s construct and template are equivalent, with %s', (_what, props) => {
     const stack = new Stack(new App(), 'Member');
     new MemberBucket(stack, 'Destination', props);
     const printed = resources(buildMemberCloudFormation(MemberBucketSpec.parse(props)));
@@ -70,7 +70,7 @@ describe('a member’s bucket', () => {
     expect(keyStatement.toStatementJson()).toMatchObject({ Action: ['kms:GenerateDataKey', 'kms:Decrypt'] });
   });
 
-  test('malformed props are refused', () => {
+  test('the member bucket construct refuses malformed props', () => {
     expect(() => new MemberBucket(new Stack(), 'A', { ...plain, operatorAccount: '1111' })).toThrow('12 digits');
     expect(() => new MemberBucket(new Stack(), 'B', { ...plain, member: 'bank*' })).toThrow();
     expect(() => new MemberBucket(new Stack(), 'C', { ...plain, key: 'alias/mine' })).toThrow('full ARN');

@@ -33,7 +33,7 @@ async function simulated(props: Omit<Parameters<typeof createLocalWorkflowRuntim
   return { events: tasks * (OF_A_TASK + 4 * OF_ANOTHER) + OF_ANOTHER, largest };
 }
 
-test('checking ten thousand members with the longest names fits into one execution', async () => {
+test('checking 10,000 consortium members with the longest names fits into one Step Functions execution', async () => {
   const waiting = new Set(Array.from({ length: 10_000 }, (_, n) => MemberId.parse(`bank-${n}`.padEnd(40, 'x'))));
   let looks = 0;
   const listing = defineLocalStep(listMembers, async () => {
@@ -53,7 +53,7 @@ test('checking ten thousand members with the longest names fits into one executi
   expect(events).toBeLessThan(EVENTS);
 });
 
-test('delivering ten thousand files fits into one execution, even with few files per round', async () => {
+test('uploading 10,000 files to a member fits into one Step Functions execution, even in small rounds', async () => {
   // As long as one execution may take: 160 turns of nine minutes, 63 files a turn.
   const definition = loadBuiltWorkflow('member-delivery');
   const turns = Math.ceil(definition.TimeoutSeconds / TURN_SECONDS);

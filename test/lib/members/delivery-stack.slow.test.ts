@@ -41,20 +41,20 @@ if (own === undefined) throw new Error('there is no stack of deliveries');
 const template = Template.fromStack(own);
 
 describe('deliveries on AWS', () => {
-  test('deliveries on AWS get a separate protected stack, only if the config has members with accounts', () => {
+  test('uploads to consortium members get their own stack, only if a member has an AWS account', () => {
     expect(own).toMatchObject({ stackName: 'Ledgerhold-acme-Delivery', terminationProtection: true });
     expect(appOf(undefined).own).toBeUndefined();
     expect(appOf([{ id: 'bank-a', folder: './bank-a' }]).own).toBeUndefined();
   });
 
-  test('deliveries on AWS start every hour, and have fixed names', () => {
+  test('uploads to consortium members start hourly, and their AWS resources have fixed names', () => {
     template.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression: 'rate(1 hour)' });
     for (const name of ['ledgerhold-acme_Deliveries', 'ledgerhold-acme_Delivery']) {
       template.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: name });
     }
   });
 
-  test('deliveries start after each chain backup, if there are members', () => {
+  test('each chain backup starts the uploads to consortium members, if there are any', () => {
     const machine = /states:.*stateMachine:ledgerhold-acme_Deliveries/;
     const sealing = (all: typeof stacks) =>
       all.flatMap((stack) =>
@@ -68,7 +68,7 @@ describe('deliveries on AWS', () => {
     expect(sealing(appOf(undefined).stacks)[0]?.['Properties'].Environment.Variables.DELIVERIES).toBe('');
   });
 
-  test('deliveries on AWS appear on the network’s dashboard only if there are deliveries', () => {
+  test('the dashboard shows uploads to consortium members only if they are configured', () => {
     const boards = (all: typeof stacks) =>
       all.flatMap((stack) => Object.values(Template.fromStack(stack).findResources('AWS::CloudWatch::Dashboard')));
     for (const gauge of ['MembersSuspended', 'MembersLagging', 'BackfillsStalled', 'MemberLag', 'MemberLagBlocks']) {
@@ -77,7 +77,7 @@ describe('deliveries on AWS', () => {
     }
   });
 
-  test('there are alarms for unhealthy members, and for missing checks', () => {
+  test('alarms exist for unhealthy consortium members, and for member checks that stop running', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     expect(alarms.map(({ AlarmName, TreatMissingData }) => [AlarmName, TreatMissingData]).sort()).toEqual([
       ['ledgerhold-acme_BACKFILL_STALLED', 'ignore'],
@@ -86,7 +86,7 @@ describe('deliveries on AWS', () => {
     ]);
   });
 
-  test('a lag alarms at the first check that finds it, and missing checks after three hours', () => {
+  test('the member lag alarm fires at the first lagging check, or after three hours without checks', () => {
     const alarms = Object.values(template.findResources('AWS::CloudWatch::Alarm')).map(({ Properties }) => Properties);
     const alarm = alarms.find(({ AlarmName }) => AlarmName.endsWith('MEMBER_LAGS')) as AlarmProperties;
     const found = (value: number): Datapoint => {
@@ -106,7 +106,7 @@ describe('deliveries on AWS', () => {
     expect(stateAfter(0, 0, 0, undefined, undefined, undefined)).toBe('ALARM');
   });
 
-  test('deliveries on AWS pass cdk-nag', async () => {
+  test('the stack for uploads to consortium members passes cdk-nag', async () => {
     const nagged = appOf(MEMBERS).app;
     Validations.of(nagged).addPlugins(new AwsSolutionsChecks(nagged));
     expect(() => nagged.synth()).not.toThrow();
@@ -216,7 +216,7 @@ describe('permissions of the deliveries', () => {
     expect(await judge(each)).toBe(false);
   });
 
-  test('where the operator is a member, too, deliveries go to buckets of its account', async () => {
+  test('the upload role may write to the operator’s own account if the operator is also a member', async () => {
     const app = appOf([...MEMBERS, { id: 'bank-us', account: ACCOUNT, bucket: 'our-files', region: REGION }]).app;
     const call = { role: ROLE, action: 's3:PutObject', resource: OURS, context: once };
     expect(await createIamSimulator(app)(call)).toBe(true);

@@ -35,7 +35,7 @@ describe('the workflow that checks all members', () => {
     return { run, started, looks: () => look };
   }
 
-  test('the delivery workflow starts a delivery to each member that is behind, page after page', async () => {
+  test('the upload workflow starts an upload to each consortium member that lacks files, page by page', async () => {
     const { run, started, looks } = looking([
       { pages: [['a', 'b'], ['c']], more: true },
       { pages: [['d']], more: false },
@@ -44,13 +44,13 @@ describe('the workflow that checks all members', () => {
     expect([started.toSorted(), looks()]).toEqual([['a', 'b', 'c', 'd'], 2]);
   });
 
-  test('the delivery workflow ends at once if no member is behind', async () => {
+  test('the upload workflow ends at once if no consortium member lacks files', async () => {
     const { run, started, looks } = looking([{ pages: [], more: false }]);
     await run();
     expect([started, looks()]).toEqual([[], 1]);
   });
 
-  test('the delivery workflow retries throttled starts', async () => {
+  test('the workflow for uploads to members retries throttled execution starts', async () => {
     const { run, started } = looking([{ pages: [['a']], more: false }], 2);
     await run();
     expect(started).toEqual(['a']);
@@ -75,13 +75,13 @@ describe('the delivery to one member', () => {
     };
   }
 
-  test('the delivery workflow repeats while there is more to deliver', async () => {
+  test('the upload workflow repeats while a consortium member still lacks files', async () => {
     const { run, asked } = delivering([true, true, true, false]);
     await run();
     expect(asked).toEqual(Array(4).fill('bank-a'));
   });
 
-  test('the delivery workflow retries an unreachable vault, and fails with a named error if it stays so', async () => {
+  test('the upload workflow retries an unreachable vault, and eventually fails with a named error', async () => {
     const away = new VaultUnavailable('away', 'Wait.');
     const healing = delivering([away, false]);
     await healing.run();
@@ -90,7 +90,7 @@ describe('the delivery to one member', () => {
   });
 });
 
-test('an execution’s name has the member and the minute, within the limits of Step Functions', async () => {
+test('an upload’s execution name contains the member and the minute, within Step Functions’ limits', async () => {
   const longest = 'x'.repeat(40);
   const name = buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'));
   expect(name).toBe(`${longest}_20261129T1234`);

@@ -53,7 +53,7 @@ function synthesized(members: number, context: object, outdir?: string) {
   return app.synth();
 }
 
-test('templates do not grow with the members: 10,000 give the same as two', () => {
+test('CloudFormation templates are the same for 10,000 consortium members as for two', () => {
   const templates = (members: number) =>
     synthesized(members, { [UNBUNDLED]: true }).stacks.map(({ template }) => template);
   const most = templates(MOST);
@@ -61,7 +61,7 @@ test('templates do not grow with the members: 10,000 give the same as two', () =
   expect(most).toEqual(templates(2));
 });
 
-test('a member count above the limit is refused as a mistake', () => {
+test('a config with more consortium members than the limit is refused', () => {
   expect(() => configOf(MOST + 1)).toThrow(/10000/);
 });
 
@@ -122,7 +122,7 @@ describe('a Lambda that uses the member list', () => {
   });
 });
 
-test('a changed list gives a new asset, and a reordered one does not', () => {
+test('changing the member list changes the Lambda asset, and reordering it does not', () => {
   const codeOf = (list: object | undefined) => {
     const stack = new Stack(new App(), 'One', { env: { account: ACCOUNT, region: REGION } });
     const environment = { VAULT_BUCKET: 'b', VAULT_PREFIX: 'p', VAULT_ACCOUNT: ACCOUNT, DELIVERIES: '' };

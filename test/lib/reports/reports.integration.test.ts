@@ -35,12 +35,12 @@ function createStacks(reports?: object) {
   return { app, stack, secondPolicies: JSON.stringify(second && Template.fromStack(second).toJSON()) };
 }
 
-test('without aws.reports there are no reports, and the second vault admits no further role', () => {
+test('without aws.reports, no reports are scheduled and the off-site bucket admits no report role', () => {
   const { stack, secondPolicies } = createStacks();
   expect([stack, secondPolicies.includes('_Report')]).toEqual([undefined, false]);
 });
 
-test('the scheduled Lambda may add reports and read documents, and nothing else of the vaults', async () => {
+test('the report Lambda may only write reports and read backup metadata', async () => {
   const { app, stack, secondPolicies } = createStacks({ every: 'quarter' });
   if (stack === undefined) throw new Error('there is no stack');
   Template.fromStack(stack).hasResourceProperties('AWS::Scheduler::Schedule', {

@@ -109,7 +109,7 @@ const failing =
   };
 
 describe('the backup workflow', () => {
-  test('the backup workflow claims the run, plans, backs up stage by stage, and returns the finished backup', async () => {
+  test('the backup workflow takes a lock, plans, backs up databases in order, and returns the backup', async () => {
     const { calls, run } = backup();
     const state = await run();
     expect(state).toMatchObject({ run: input, sealManifest: { set: 'validator-1/1', verdict: 'proven' } });
@@ -121,7 +121,7 @@ describe('the backup workflow', () => {
     }
   });
 
-  test('the backup workflow finishes every component of a stage before the next stage starts', async () => {
+  test('the backup workflow finishes one group of databases before it starts the next', async () => {
     const { calls, run } = backup(undefined, 'taken', 3);
     await run();
     for (const [index, wave] of WAVES.slice(1).entries()) {
@@ -201,20 +201,20 @@ describe('a failure in the backup workflow', () => {
     expect(calls.includes('promote')).toBe(at === 'promote');
   });
 
-  test('a failure in one stage starts no later stage', async () => {
+  test('the backup workflow starts no later database group after one has failed', async () => {
     const { calls, run } = backup(failing('poll app', new CaptureFailed('pg_dump died', 'Look.')));
     await expect(run()).rejects.toThrow('pg_dump died');
     expect(calls).not.toContain('start participant');
   });
 
-  test('a failed claim ends the run at once, since there is no lease to release', async () => {
+  test('the backup workflow ends at once, without cleanup, if it cannot take its lock', async () => {
     const error = new StaleFence('gone', 'Nothing.');
     const { calls, run } = backup(failing('claim exec-1', error));
     await expect(run()).rejects.toBe(error);
     expect(calls).toEqual(['claim exec-1']);
   });
 
-  test('a failure that cannot be recorded still fails the run', async () => {
+  test('a backup still fails if its failure cannot be recorded', async () => {
     const error = new CaptureFailed('pg_dump died', 'Look.');
     const { calls, run } = backup((call) => {
       if (call === 'poll app') throw error;

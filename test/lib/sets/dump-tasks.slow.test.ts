@@ -49,7 +49,7 @@ function deployment(place: string, context: Record<string, unknown> = { [UNBUNDL
 }
 
 describe('a node with fargate', () => {
-  test('a node with `fargate` dumps its databases in tasks, by address or secret ARN, using nothing local', () => {
+  test('a node with `fargate` dumps its databases in ECS tasks, given a URL or a secret ARN', () => {
     const sources = getCaptureSources(configWith(PLACE));
     expect(sources).toEqual({
       'sync-1': {
@@ -76,7 +76,7 @@ describe('a node with fargate', () => {
     [`url: 'postgres://u@h/d', tools: /opt/pg`],
     [`url: 'postgres://u@h/d', sslRootCert: ./ca.pem`],
     [`url: 'postgres://u@h/d', database: { command: printenv DB }`],
-  ])('a node with `fargate` does not deploy what a task cannot access: %s', (participant) => {
+  ])('deploying with `fargate` is refused if an ECS task cannot access the database: %s', (participant) => {
     const sources = getCaptureSources(configWith(PLACE, participant))['sync-1'];
     expect(sources?.['participant']).toMatchObject({ elsewhere: { kind: 'postgres' } });
   });
@@ -94,7 +94,7 @@ describe('a node’s Fargate dump tasks', () => {
     template = Template.fromStack(made.stack);
   });
 
-  test('tasks have the configured size, and get the vault’s address but no secret', () => {
+  test('Fargate dump tasks have the configured size, and get the vault’s address but no secret', () => {
     template.hasResourceProperties('AWS::ECS::TaskDefinition', {
       Cpu: '512',
       Memory: '4096',
@@ -109,7 +109,7 @@ describe('a node’s Fargate dump tasks', () => {
     expect(names).toEqual(['ENVELOPE_KEY', 'VAULT_ACCOUNT', 'VAULT_BUCKET', 'VAULT_LOCK', 'VAULT_PREFIX']);
   });
 
-  test('dump tasks are known to the step that starts them', () => {
+  test('the Lambda that starts Fargate dump tasks gets each node’s subnets and security groups', () => {
     const { stack, backup } = made;
     expect(stack.resolve(DumpPlacements.parse(backup.dumps?.places))).toMatchObject({
       'sync-1': { subnets: ['subnet-0a1b2c3d', 'subnet-0b2c3d4e'], securityGroups: ['sg-0a1b2c3d'] },
@@ -128,7 +128,7 @@ describe('a node’s Fargate dump tasks', () => {
       .sort();
   const child = (id: string) => made.backup.dumps?.node.findChild('sync-1').node.findChild(id) as Role;
 
-  test('tasks may write their dumps and heartbeats, encrypt, and read their secrets, but not decrypt, list others or delete', () => {
+  test('Fargate dump tasks may write dumps, encrypt and read their secrets, but not decrypt or delete', () => {
     expect(actionsOf(child('TaskRole'))).toEqual([
       'kms:Decrypt',
       'kms:GenerateDataKey',
@@ -152,7 +152,7 @@ describe('a node’s Fargate dump tasks', () => {
     expect(JSON.stringify(opening)).not.toContain('EnvelopeKey');
   });
 
-  test('one step starts tasks and one polls them, only in this cluster and with these roles', () => {
+  test('one Lambda may start Fargate dump tasks and one may poll them, only in their own cluster', () => {
     const role = (step: 'startCapture' | 'pollCapture' | 'finishCapture') =>
       made.backup.steps[step].node.findChild('Role') as Role;
     const start = statementsOf(role('startCapture'));
@@ -167,7 +167,7 @@ describe('a node’s Fargate dump tasks', () => {
     expect(actionsOf(role('finishCapture')).filter((each) => /ecs|iam/.test(each))).toEqual([]);
   });
 
-  test('the tasks have no cdk-nag findings', () => {
+  test('the Fargate dump tasks have no cdk-nag findings', () => {
     const { app, stack } = deployment(PLACE);
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
     expect(() => app.synth()).not.toThrow();
@@ -176,7 +176,7 @@ describe('a node’s Fargate dump tasks', () => {
   });
 });
 
-test('without fargate nothing of ECS is made', () => {
+test('no ECS resources are created without `fargate`', () => {
   const { stack, backup } = deployment('');
   const template = Template.fromStack(stack);
   template.resourceCountIs('AWS::ECS::Cluster', 0);
@@ -184,7 +184,7 @@ test('without fargate nothing of ECS is made', () => {
   expect(JSON.stringify(template.toJSON())).not.toMatch(/ecs:|iam:PassRole/);
 });
 
-test('the image has only its Dockerfile and one file, and the stack synthesizes without Docker', () => {
+test('the dump image is built from a Dockerfile and one file, and synthesis needs no Docker', () => {
   const { app } = deployment(PLACE, {});
   const { directory } = app.synth();
   const assets = JSON.parse(readFileSync(join(directory, 'Test.assets.json'), 'utf8')).dockerImages;

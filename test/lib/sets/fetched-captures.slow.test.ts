@@ -52,7 +52,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     expect(lambda?.['Properties'].VpcConfig).toEqual({ SubnetIds: vpc.subnets, SecurityGroupIds: vpc.securityGroups });
   });
 
-  test('the copy’s secret is written by one function, promoted by another, and read by none', () => {
+  test('one Lambda writes the secret with a node’s keys, another makes it current, and none reads it', () => {
     const secrets = template.findResources('AWS::SecretsManager::Secret');
     expect(Object.values(secrets).map(({ Properties }) => Properties.Name)).toEqual(['ledgerhold/acme/master/keys']);
     expect(rightsTo({ Ref: Object.keys(secrets)[0] }).toSorted()).toEqual([
@@ -64,7 +64,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
 
   test('a stack with ledger-specific backup code passes cdk-nag', () => expect(() => app.synth()).not.toThrow());
 
-  test('the environment’s size matches the estimate', () => {
+  test('the estimated size of a Lambda’s environment variables matches the real size', () => {
     const [variables] = Object.values(template.findResources('AWS::Lambda::Function'))
       .map(({ Properties }) => Properties.Environment?.Variables ?? {})
       .filter(({ CAPTURES }) => CAPTURES !== undefined);

@@ -124,7 +124,7 @@ const gone = () => new ResourceNotFoundException({ message: 'gone', $metadata: {
 const current = ({ secrets }: ReturnType<typeof deployed>) => secrets.holderOf(SECRET, 'AWSCURRENT');
 
 describe('identities of a deployed node', () => {
-  test('a node’s identities become current when their backup finishes, and the receipt has their version', async () => {
+  test('a finished backup makes the node’s keys the current secret version, and records that version', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     expect(await fixture.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
@@ -139,7 +139,7 @@ describe('identities of a deployed node', () => {
     expect(fixture.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('identities that change from A to B and back make A current again', async () => {
+  test('if a node’s keys change from A to B and back, A is the current secret version again', async () => {
     const fixture = deployed();
     const a = buildIdentitiesDump('a');
     const b = { ...a, keys: buildIdentitiesDump('b').keys };
@@ -157,7 +157,7 @@ describe('identities of a deployed node', () => {
   test.each([
     ['an HTML page', '<html>maintenance</html>'],
     ['identities without keys', { ...buildIdentitiesDump('a'), keys: [] }],
-  ])('a node’s identities are not stored anywhere when the validator answers with %s', async (_, says) => {
+  ])('a node’s keys are not stored anywhere when the validator answers with %s', async (_, says) => {
     const fixture = deployed();
     const placeholder = current(fixture);
     fixture.validator.says = says;
@@ -169,7 +169,7 @@ describe('identities of a deployed node', () => {
     expect([...fixture.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
   });
 
-  test('a node’s identities stay current while later backups have none, until new ones arrive', async () => {
+  test('the secret keeps a node’s last exported keys while later backups contain none', async () => {
     const fixture = deployed();
     const identities = fixture.validator.says;
     await fixture.backup('s1');
@@ -182,7 +182,7 @@ describe('identities of a deployed node', () => {
     expect(await fixture.backup('s3')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
   });
 
-  test('a node’s identities stay in the backup if copying them to the secret fails, and the databases are still backed up', async () => {
+  test('a backup keeps the node’s keys and databases even if writing to Secrets Manager fails', async () => {
     const fixture = deployed();
     fixture.secrets.mock.on(PutSecretValueCommand).rejects(gone());
     expect(await fixture.backup('s1')).toMatchObject({
@@ -192,14 +192,14 @@ describe('identities of a deployed node', () => {
     expect(await fixture.notesOf('s1')).toMatchObject({ class: 'plaintext' });
   });
 
-  test('a node’s identities are not fetched if they are kept elsewhere, and the backup says where', async () => {
+  test('a backup skips a node’s keys if the config says they are kept elsewhere, and records where', async () => {
     const fixture = deployed({ keptIdentities: { keptElsewhere: 'in the safe' } });
     expect(await fixture.backup('s1')).toMatchObject({ sealManifest: { verdict: 'proven' } });
     expect(await fixture.notesOf('s1')).toEqual({ absent: 'kept-elsewhere', why: 'in the safe' });
     expect(fixture.asked).toEqual([]);
   });
 
-  test('a node’s identities do not become current if the backup does not finish', async () => {
+  test('an unfinished backup does not make the node’s keys the current secret version', async () => {
     const fixture = deployed();
     const placeholder = current(fixture);
     fixture.readings['app'] = buildReading('app', 'seen', 99);
@@ -211,7 +211,7 @@ describe('identities of a deployed node', () => {
     expect(current(fixture)).toBe((await fixture.notesOf('s2'))['secret.versionId']);
   });
 
-  test('a node’s identities are in no state, receipt or event of the run', async () => {
+  test('a node’s keys never appear in a backup’s workflow state, metadata or events', async () => {
     const fixture = deployed();
     const dump = buildIdentitiesDump('a');
     fixture.validator.says = dump;
@@ -225,14 +225,14 @@ describe('identities of a deployed node', () => {
 });
 
 describe('making backed-up identities current', () => {
-  test('promoting identities does nothing for a node that has none', async () => {
+  test('updating the node keys’ secret does nothing for a node without exported keys', async () => {
     const fixture = deployed();
     const before = current(fixture);
     expect(await fixture.backup('s1', ['app', 'ledger'])).toMatchObject({ promoteIdentities: { promoted: [] } });
     expect(current(fixture)).toBe(before);
   });
 
-  test('promoting identities can be repeated, but never overrides a later backup’s', async () => {
+  test('updating the node keys’ secret can be repeated, but never overrides a later backup’s version', async () => {
     const fixture = deployed();
     const { sealManifest: first } = await fixture.backup('s1');
     const { manifest, seq } = first as { manifest: never; seq: never };
@@ -244,7 +244,7 @@ describe('making backed-up identities current', () => {
     expect(current(fixture)).toBe(newest);
   });
 
-  test('promoting identities trusts only receipts and manifests of finished backups', async () => {
+  test('updating the node keys’ secret trusts only the metadata of finished backups', async () => {
     const fixture = deployed();
     const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };

@@ -130,7 +130,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(everything).not.toContain(password);
   });
 
-  test('a MultiChain node’s keys are stored only in the vault if they do not fit into a secret, which says where', async () => {
+  test('MultiChain keys too large for a secret are stored in the vault, and the secret points there', async () => {
     const network = makeNetwork(20);
     await using node = await startOwner(network);
     for (const key of network.keys) node.put({ address: key.address, key, label: randomBytes(3000).toString('hex') });
@@ -141,7 +141,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(current()).toMatchObject({ vault: { key: artifacts[0]?.key } });
   });
 
-  test('a MultiChain node’s keys are asked for only in a private network if the node has no TLS', async () => {
+  test('a MultiChain node’s keys are fetched without TLS only inside a private network', async () => {
     await using node = await startOwner(makeNetwork(1));
     const withoutPlace = (source: CaptureSource | undefined) => {
       if (source === undefined || !('fetched' in source)) return source;
@@ -152,7 +152,7 @@ describe('the keys of a MultiChain node in a stack', () => {
     expect(node.calls.size).toBe(0);
   });
 
-  test('a node that withholds its keys fails the run with the same error as locally', async () => {
+  test('a MultiChain node that refuses to export its keys fails a backup on AWS as it does locally', async () => {
     await using node = await startOwner(makeNetwork(1), { fixed: { dumpprivkey: 5 } });
     const error = await captureRejection(deployed(node).backup());
     expect(error).toMatchObject({ name: 'NotMultiChain' });

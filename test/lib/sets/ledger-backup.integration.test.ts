@@ -47,7 +47,7 @@ beforeAll(() => {
 });
 
 describe('the backup state machine', () => {
-  test('the deployed definition matches the build, whatever the config', () => {
+  test('the deployed backup workflow matches the build, whatever the config', () => {
     const deployed = extractDefinitionWithStepNames(backup.workflow.stateMachine, backup.steps.all);
     expect({ hint: 'if not: node --run build', definition: loadBuiltWorkflow('backup') }).toMatchObject({
       definition: deployed,
@@ -55,7 +55,7 @@ describe('the backup state machine', () => {
     expect(deployed).toEqual(loadBuiltWorkflow('backup'));
   });
 
-  test('the definition is valid States Language', () => {
+  test('the backup workflow’s definition is valid States Language', () => {
     const text = JSON.stringify(loadBuiltWorkflow('backup'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
@@ -74,7 +74,7 @@ describe('a backup step’s Lambda', () => {
     return Object.keys(template.toJSON().Resources[id].Properties.Environment?.Variables ?? {});
   };
 
-  test('a step’s Lambda gets the environment variables that it declares, and runs on Node 24', () => {
+  test('each backup Lambda gets the environment variables that it declares, and runs on Node 24', () => {
     for (const each of backup.steps.all) expect(new Set(environmentOf(each))).toEqual(new Set(each.step.env));
     const traced = { TracingConfig: { Mode: 'Active' } };
     const common = { Runtime: 'nodejs24.x', Architectures: ['arm64'], ...traced };
@@ -112,7 +112,7 @@ describe('a backup step’s Lambda', () => {
       [...logs, 's3:ListBucket', 's3:GetObject', ...key, 'secretsmanager:UpdateSecretVersionStage'],
     ],
     ['FailRun', [...logs, ...vault, ...key]],
-  ])('a step’s Lambda may do what it needs and nothing more: %s', (name, actions) => {
+  ])('each backup Lambda has only the IAM permissions that it needs: %s', (name, actions) => {
     expect(
       statements(name)
         .flatMap(({ Action }) => Action)
@@ -120,7 +120,7 @@ describe('a backup step’s Lambda', () => {
     ).toEqual(actions.toSorted());
   });
 
-  test('a step’s Lambda may encrypt with the envelope key, but not decrypt', () => {
+  test('a backup Lambda may encrypt with the backups’ KMS key, but not decrypt', () => {
     const envelope = Stack.of(backup).resolve(backup.storage.envelopeKey.keyArn);
     const used = template.findResources('AWS::IAM::Policy');
     const rights = Object.values(used)
@@ -129,7 +129,7 @@ describe('a backup step’s Lambda', () => {
     expect(rights.map(({ Action }) => Action)).toEqual(['kms:GenerateDataKey']);
   });
 
-  test('sources that do not fit into the environment are refused before deployment', () => {
+  test('a config too large for a Lambda’s environment variables is refused before deployment', () => {
     const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Large');
     const many = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`node-${n}`, captures['validator-1']]));
     const network = NetworkName.parse('acme');
@@ -138,7 +138,7 @@ describe('a backup step’s Lambda', () => {
     );
   });
 
-  test('a step’s Lambda reads only the secrets that the components name', () => {
+  test('a backup Lambda may read only the secrets that the config names', () => {
     expect(statements('StartCapture')).toContainEqual(
       expect.objectContaining({ Action: 'secretsmanager:GetSecretValue', Resource: SECRET }),
     );
@@ -192,7 +192,7 @@ describe('the secret of a node', () => {
     );
   });
 
-  test('a node’s secret is created only for a node whose identities are backed up by this stack', () => {
+  test('a node gets a Secrets Manager secret only if this stack backs up its keys', () => {
     const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Without');
     new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('acme'), captures: {} });
     Template.fromStack(stack).resourceCountIs('AWS::SecretsManager::Secret', 0);
@@ -223,7 +223,7 @@ describe('the vault’s bucket', () => {
     });
   });
 
-  test('the vault’s bucket refuses a write that could overwrite, parts of an upload excepted, and anything without TLS', () => {
+  test('the vault’s bucket denies writes that could overwrite an object, and requests without TLS', () => {
     template.hasResourceProperties('AWS::S3::BucketPolicy', {
       PolicyDocument: Match.objectLike({
         Statement: Match.arrayWith([
@@ -239,7 +239,7 @@ describe('the vault’s bucket', () => {
     });
   });
 
-  test('documents are signed with ECDSA P-256', () => {
+  test('backup manifests are signed with ECDSA P-256', () => {
     template.hasResourceProperties('AWS::KMS::Key', { KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' });
   });
 });

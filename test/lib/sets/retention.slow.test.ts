@@ -35,7 +35,7 @@ const statements = (): [string, Statement][] =>
   );
 
 describe('retention on AWS', () => {
-  test('the deployed definition matches the build, and is valid States Language', () => {
+  test('the deployed retention workflow matches the build, and is valid States Language', () => {
     if (backup.retention === undefined) throw new Error('the first group has the retention');
     const { workflow, steps } = backup.retention;
     expect(extractDefinitionWithStepNames(workflow.stateMachine, steps.all)).toEqual(loadBuiltWorkflow('retention'));
@@ -44,13 +44,13 @@ describe('retention on AWS', () => {
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
-  test('retention on AWS has the only role of all that can delete anything', () => {
+  test('only the retention Lambda’s role can delete anything', () => {
     const deleting = statements().filter(([, { Action }]) => [Action].flat().some((action) => DELETES.test(action)));
     expect(deleting.length).toBeGreaterThan(0);
     for (const [id] of deleting) expect(id).toContain('RetentionStepsRetainNodeRole');
   });
 
-  test('retention on AWS deletes artifacts of its network, and snapshots with its name and tag', () => {
+  test('the retention role may delete only its own deployment’s backup files and tagged snapshots', () => {
     const own = statements().flatMap(([id, each]) => (id.includes('RetainNodeRole') ? [each] : []));
     const about = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
     expect(JSON.stringify(about('s3:DeleteObject').map(({ Resource }) => Resource))).toContain('/acme/sets/*/runs/*');
@@ -62,7 +62,7 @@ describe('retention on AWS', () => {
     ]);
   });
 
-  test('retention on AWS reads documents, and no dump or identity', () => {
+  test('the retention role may read backup metadata, but no dumps or node keys', () => {
     const reads = statements()
       .filter(([id, { Action }]) => id.includes('RetainNodeRole') && [Action].flat().includes('s3:GetObject'))
       .flatMap(([, { Resource }]) => [Resource].flat().map((each) => JSON.stringify(each)));
@@ -70,7 +70,7 @@ describe('retention on AWS', () => {
     expect(patterns.toSorted()).toEqual(['*.json', '*.pem', '*.sig']);
   });
 
-  test('retention on AWS cannot delete a record: the bucket refuses it, whoever asks', () => {
+  test('the bucket policy lets nobody delete manifests or other backup metadata, not even retention', () => {
     const [policy] = Object.values(template.findResources('AWS::S3::BucketPolicy')).flatMap(({ Properties }) =>
       Properties.PolicyDocument.Statement.filter(({ Sid }: { Sid?: string }) => Sid === 'RecordsStay'),
     );

@@ -33,7 +33,7 @@ const folder = async (options?: FolderOptions) => {
 
 behavesLikeADestination('a folder', folder, { readsBack: true });
 
-test('a delivery removes unfinished files that are older than a day', async () => {
+test('copying to a consortium member’s folder removes temporary files older than a day', async () => {
   const { destination, plant, held, at, cleanup } = await folder();
   await destination.check();
   const old = '.ledgerhold-tmp/old';
@@ -75,7 +75,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
   };
   const put = ({ destination }: { destination: Destination }) => destination.put(item, nobody, AbortSignal.any([]));
 
-  test('a file that is missing or differs from the manifest is not delivered', async () => {
+  test('a backup file that is missing or differs from the manifest is not copied to a member', async () => {
     for (const [there, name] of [
       [undefined, 'NoSuchKey'],
       [Buffer.from('as it was forged'), 'HistoryDamaged'],
@@ -88,7 +88,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
     }
   });
 
-  test('a file that changes in the vault is delivered to no further member', async () => {
+  test('a backup file that changes in the vault is not copied to any further member', async () => {
     const { another, provide, cleanup, ...one } = await besideAVault();
     await provide(item.key, sealed);
     expect(await put(one)).toEqual({ outcome: 'written' });
@@ -134,7 +134,7 @@ describe('a folder that is changed after its check', () => {
   };
 
   test.each(['ledgerhold', 'ledgerhold/acme', 'ledgerhold/acme/bank-a'])(
-    'a symbolic link in place of %s is refused by the running delivery and the next',
+    'copying to a member’s folder refuses a symbolic link in place of %s, now and on the next run',
     async (below) => {
       const { path, elsewhere, open, put, all, cleanup } = await fixture();
       const underWay = open();
@@ -168,7 +168,7 @@ describe('a folder that is changed after its check', () => {
     ['.ledgerhold-tmp', 'chain/n/2', 1],
     ['chain/n', 'chain/n/2', 0],
     ['chain', 'chain/n/2', 0],
-  ])('a file in place of the folder %s is reported as the member’s fault', async (folder, key, found) => {
+  ])('a file in place of the folder %s is reported as a problem on the member’s side', async (folder, key, found) => {
     const { path, open, put, cleanup } = await fixture();
     const share = join(path, 'ledgerhold/acme/bank-a');
     await rm(join(share, folder), { recursive: true, force: true });
@@ -179,14 +179,14 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a folder in place of a file is reported as the member’s fault', async () => {
+  test('a folder in place of a backup file is reported as a problem on the member’s side', async () => {
     const { path, open, put, cleanup } = await fixture();
     await mkdir(join(path, 'ledgerhold/acme/bank-a/chain/n/2'), { recursive: true });
     await expect(put(open(), 'chain/n/2')).rejects.toMatchObject({ fault: { name: 'IN_THE_WAY' } });
     await cleanup();
   });
 
-  test('a check detects that the folder is no longer writable, even if its test file exists', async () => {
+  test('checking a member’s folder detects that it is no longer writable, even if the test file exists', async () => {
     const { path, open, cleanup } = await fixture();
     const unfinished = join(path, 'ledgerhold/acme/bank-a/.ledgerhold-tmp');
     await rm(unfinished, { recursive: true });
@@ -196,7 +196,7 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a symbolic link between a member’s share and its folder is not followed', async () => {
+  test('a symbolic link that replaces a subfolder of a member’s folder is not followed', async () => {
     const { path, elsewhere, open, put, all, cleanup } = await fixture();
     const underWay = open();
     await put(underWay, 'chain/n/1');
@@ -210,7 +210,7 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('a disk unmounted during a delivery is not recreated under its mount point', async () => {
+  test('a member’s disk that is unmounted mid-copy gets no new folders under its mount point', async () => {
     const { path, open, put, cleanup } = await fixture();
     const underWay = open();
     await put(underWay, 'chain/n/1');
@@ -223,7 +223,7 @@ describe('a folder that is changed after its check', () => {
   });
 });
 
-test('a full disk gets a message for the member, and other errors are passed on', () => {
+test('a member’s full disk is reported to that member, and other write errors are passed on', () => {
   const refused = (code: string) =>
     new VaultUnavailable('v', 'shorten `retention`', { cause: Object.assign(new Error(code), { code }) });
   for (const code of ['ENOSPC', 'EDQUOT']) {

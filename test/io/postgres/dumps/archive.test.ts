@@ -78,7 +78,7 @@ describe('a custom-format dump', () => {
     (['none', 'gzip', 'zstd'] as const).map((how) => [minor, how]),
   );
   test.each(versions.filter(([minor, how]) => how !== 'zstd' || Number(minor) >= 15) as [number, 'none'][])(
-    'archive version 1.%i, compressed by %s, is read to the end',
+    'pg_dump archive version 1.%i, compressed by %s, is read to the end',
     async (minor, compression) => {
       const bytes = writeArchive({ ...shelf, minor, compression });
       const { summary, facts } = await read(bytes);
@@ -141,7 +141,7 @@ describe('a custom-format dump', () => {
     ['an older archive', { ...shelf, minor: 11 }],
     ['a newer archive', { ...shelf, minor: 17 }],
     ['rows compressed by lz4', { ...shelf, minor: 15, compression: 'lz4' as const }],
-  ])('a dump that is %s is reported as unknown, not as damaged', async (_, archive) => {
+  ])('a dump is reported as unsupported, not as damaged: %s', async (_, archive) => {
     await expect(read(writeArchive(archive))).rejects.toThrow(UnsupportedDump);
   });
 
@@ -151,12 +151,12 @@ describe('a custom-format dump', () => {
     await expect(read(bytes.subarray(0, -1), [])).rejects.toThrow(DumpDamaged);
   });
 
-  test('the result is unknown if a dump lacks the requested rows', async () => {
+  test('a dump that lacks the requested rows is reported as unsupported', async () => {
     const entries = shelf.entries.filter(({ kind }) => kind !== 'TABLE DATA');
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(UnsupportedDump);
   });
 
-  test('rows cannot be read from a dump that is not UTF-8, and the result is unknown', async () => {
+  test('a dump that is not UTF-8 is reported as unsupported when its rows are read', async () => {
     const entries = shelf.entries.map((entry) =>
       entry.kind === 'ENCODING' ? { ...entry, sql: "SET client_encoding = 'LATIN1';\n" } : entry,
     );
@@ -176,7 +176,7 @@ describe('a custom-format dump', () => {
     expect(facts).toEqual({ box: [{ schema: 'app', status: 'no-such-column', column: 'colour' }] });
   });
 
-  test('a dump with too many rows for a query reports that, and keeps none', async () => {
+  test('a query on a dump that matches too many rows says so, and returns none', async () => {
     const rows = Array.from({ length: FACT_ROWS_LIMIT + 1 }, (_, id) => `${id}\tx\t${id}\n`);
     const archive = (count: number) => {
       const kept = [...rows.slice(0, count), '\\.\n'];
@@ -196,7 +196,7 @@ describe('a custom-format dump', () => {
     }
   });
 
-  test('a dump passes through the reader unchanged, which fails at the end if it was truncated', async () => {
+  test('the dump checker passes bytes through unchanged, and fails at the end of a truncated dump', async () => {
     const bytes = writeArchive(shelf);
     const seen: unknown[] = [];
     const through = createDumpTee(createDumpReader(CUSTOM, questions), ({ facts }) => seen.push(facts));

@@ -100,7 +100,7 @@ test.each([
   expect(reading).toMatchObject({ summary: { bytes }, facts: { event: [{ status: 'rows', rows }] } });
 });
 
-test('an imported dump is refused if one bit has changed, even in a table without positions', async () => {
+test('an imported dump is refused if one bit has changed, even in a table that we do not query', async () => {
   const file = join(folder, 'given');
   const bytes = archive('gzip');
   const options = { queries: [], environment: process.env, signal: new AbortController().signal };

@@ -115,7 +115,7 @@ describeWithPostgres('dumping a database', () => {
     ['over TCP', () => ({ url: asReader() })],
     ['behind a command', () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` })],
   ])('%s', (_, source) => {
-    test('a dump contains exactly the state in which its positions were read, despite concurrent writes', async () => {
+    test('a dump matches the ledger offsets recorded for it, despite concurrent writes', async () => {
       const vault = newVault();
       const { identity, recipient } = await generateAgeIdentity();
       const asked: unknown[] = [];
@@ -199,7 +199,7 @@ describeWithPostgres('dumping a database', () => {
     expect(await failing({ url: asReader(), tools })).toMatchObject({ name: 'DumpCutShort', kind: 'external' });
   });
 
-  test('a newer archive version is stored unparsed, with a warning', async () => {
+  test('a dump in a newer pg_dump format is stored unparsed, with a warning', async () => {
     const tools = await standIn(`${untouched}\nprintf 'PGDMP\\001\\021'; "$REAL/pg_dump" "$@" | tail -c +8`);
     const { notes, artifacts } = await dumpDatabase({ url: asReader(), tools }, optionsFor(newVault()));
     expect(artifacts[0]?.plain.size).toBeGreaterThan(20_000_000);
@@ -248,7 +248,7 @@ describeWithPostgres('dumping a database', () => {
     expect((await commandLines()).filter(isOurDump)).toEqual([]);
   });
 
-  test('a failure to store the dump or read its positions is passed on', async () => {
+  test('dumping passes on an error from storing the dump or reading its ledger offsets', async () => {
     const full = new Error('disk full');
     const store: DumpOptions['store'] = async (dump) => {
       for await (const bytes of dump) if (bytes.length > 0) throw full;

@@ -27,7 +27,7 @@ describe('an opened archive', () => {
     [14, 'gzip'],
     [15, 'zstd'],
     [16, 'none'],
-  ])('archive version 1.%i with compression %s yields its blocks, however it is split', async (minor, compression) => {
+  ])('pg_dump archive version 1.%i with compression %s is read in chunks of any size', async (minor, compression) => {
     const whole = writeArchive({ minor, compression, entries });
     for (const chunkBytes of [1, 7, 100, whole.length]) {
       expect(await readBlocks(whole, chunkBytes)).toEqual([
@@ -40,7 +40,7 @@ describe('an opened archive', () => {
   });
 
   test.each(['none', 'gzip', 'zstd'] as const)(
-    'an opened archive is damaged if it is truncated at any byte (%s)',
+    'a pg_dump archive counts as damaged if it is truncated at any byte (%s)',
     async (compression) => {
       const whole = writeArchive({ minor: 16, compression, entries });
       for (let length = 0; length < whole.length; length += 3)
@@ -48,7 +48,7 @@ describe('an opened archive', () => {
     },
   );
 
-  test('an opened archive releases its source even if reading stops early', async () => {
+  test('a pg_dump archive’s input stream is closed even if reading stops early', async () => {
     let open = true;
     const source = async function* () {
       try {

@@ -162,7 +162,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     ['with escapes in its strings', HEAD.replace('strings = on', 'strings = off') + COPY],
     ['of several databases', `${HEAD}\\connect other\n`],
     ['without rows', HEAD.slice(0, HEAD.indexOf('--\n-- Data for'))],
-  ])('%s is reported as unknown, not as damaged', async (_, text) => {
+  ])('a plain SQL dump %s is reported as unsupported, not as damaged', async (_, text) => {
     await expect(read(text + TAIL)).rejects.toThrow(UnsupportedDump);
   });
 });

@@ -18,7 +18,7 @@ async function split(text: string, chunkBytes: number, batchBytes: number, findE
 const sizes = [fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 200 })] as const;
 
 describe('splitting table data into batches', () => {
-  test('COPY batches have all rows, whole, without an end marker', async () => {
+  test('a restore splits COPY data into batches of whole rows, without an end marker', async () => {
     const row = fc.array(fc.constantFrom('a', '\t', '\\\\', '\\\\.', '.', 'ä'), { maxLength: 80 });
     await fc.assert(
       fc.asyncProperty(fc.array(row), ...sizes, async (rows, chunkBytes, batchBytes) => {
@@ -31,11 +31,11 @@ describe('splitting table data into batches', () => {
     );
   });
 
-  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('COPY batches count as damaged if they end with %j', (end) => {
+  test.each(['', '7\n', '7\n\\', '7\\.\n\n\n'])('a restore reports COPY data as damaged if it ends with %j', (end) => {
     expect(() => removeEndMarker(Buffer.from(end), 'box')).toThrow('the rows of box are incomplete');
   });
 
-  test('INSERT batches have whole statements, whatever their values and names contain', async () => {
+  test('a restore splits INSERTs into batches of whole statements, whatever their values contain', async () => {
     const text = fc.array(fc.constantFrom('a', ';', ';\n', "'", '"', '\\'), { maxLength: 30 }).map((t) => t.join(''));
     const statement = fc
       .tuple(text, text)

@@ -66,14 +66,14 @@ describe('what a restore will leave out', () => {
     ]);
   });
 
-  test('an object that table rows depend on fails the restore instead of being left out, with the first cause', () => {
+  test('a restore fails, naming the first cause, if it cannot create an object that table rows need', () => {
     const table = entry(8, 'TABLE', 'places', { needs: [2] });
     const rows = entry(9, 'TABLE DATA', 'places', { needs: [8], section: 'rows', hasData: true });
     const { missing } = predictOmissions([...entries, table, rows], none, facts(false));
     expect(missing).toMatchObject([{ what: 'TABLE DATA places', make: 'CREATE EXTENSION postgis;' }]);
   });
 
-  test('the restore preview lists missing roles; a superuser needs those that own something', () => {
+  test('the restore preview lists missing roles, and for a superuser those that own objects', () => {
     const all = [
       entry(1, 'TABLE', 'a', { owner: 'absent' }),
       entry(2, 'ACL', 'TABLE a', { section: 'none', sql: 'GRANT SELECT ON TABLE a TO "the auditor";\n', needs: [1] }),
@@ -132,7 +132,7 @@ COMMENT ON VIEW map IS 'x';`,
     expect(predictOmissions([defaults], replaced, facts(true)).leftOut).toEqual([]);
   });
 
-  test('the restore preview says whose objects an ordinary user cannot reassign, and makes nobody a superuser', () => {
+  test('the restore preview lists objects that an ordinary user cannot reassign, and never advises superuser', () => {
     const all = [entry(1, 'TABLE', 'a', { owner: 'ledger' }), entry(2, 'VIEW', 'b', { owner: 'postgres' })];
     const { leftOut } = predictOmissions(all, none, facts(false, ['node', 'ledger', 'postgres']));
     expect(leftOut.map(({ what, make }) => `${what}: ${make}`)).toEqual([
@@ -187,7 +187,7 @@ describe('what a plan predicts from a receipt', () => {
     expect(lines.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
   });
 
-  test('a restore plan lists every role if the server does not answer, and nothing for an older receipt', () => {
+  test('a restore plan lists every role if the server is unreachable, and none if the backup recorded none', () => {
     expect(listManualRestoreSteps(notes, undefined, 'app').map(({ what }) => what)).toEqual([
       'the role auditor',
       'the role node',

@@ -139,7 +139,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('columns_copy', 'TABLE box')).toEqual(['7']);
   });
 
-  test('an extension that needs the database’s real name is restored, with its rows, after the rename', async () => {
+  test('an extension that needs the database’s final name is restored after the database is renamed', async () => {
     const dump = await dumpNewDatabase(
       'named',
       'CREATE EXTENSION citext; CREATE TABLE box AS SELECT 7 id; CREATE TABLE job AS SELECT 8 id',
@@ -172,7 +172,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('zoned_copy', 'TABLE days')).toEqual(['2026-01-02,true']);
   });
 
-  test('a restore lists our own sessions without opening another, which would block a rename', async () => {
+  test('a restore lists its sessions without a new connection, which would block a database rename', async () => {
     await query('postgres', 'CREATE DATABASE watched');
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);
@@ -184,7 +184,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     }
   });
 
-  test('a dump cannot run a psql meta-command when it is restored through `via`', async () => {
+  test('a dump cannot run a psql meta-command when it is restored through a wrapper command', async () => {
     const source = { url: server.url('postgres'), via: `env "PATH=${server.tools}:/usr/bin:/bin"` };
     const session = await openSession(parseConnection(source), options);
     const help = execFileSync(join(server.tools, 'psql'), ['--help=commands']).toString();

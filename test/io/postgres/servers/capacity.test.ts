@@ -10,7 +10,7 @@ test.each([
   ['what was asked for', 24, 2, 90, 1, 2, 24],
   ['what the free connections allow', 24, 2, 13, 3, 2, 3],
   ['one on a full server', 24, 2, 0, 1, 2, 1],
-])('the number of restore jobs is %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
+])('a restore’s job count is %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
   expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);
 });
 

@@ -71,7 +71,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(Number(port))).toBe(false);
   });
 
-  test('a temporary PostgreSQL stops when the signal aborts', async () => {
+  test('a temporary PostgreSQL stops when its AbortSignal fires', async () => {
     const abort = new AbortController();
     const server = await startThrowawayPostgres({ signal: abort.signal });
     abort.abort();

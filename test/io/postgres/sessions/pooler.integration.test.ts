@@ -57,7 +57,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
     }
   });
 
-  test('a blocked query reports who holds the lock on the table, also through a `via` command', async () => {
+  test('a blocked query reports who holds the table lock, also through a wrapper command', async () => {
     const holder = await connectPostgres(server.url('postgres'));
     await holder.query("CREATE TABLE other (); CREATE TABLE offsets (); SET application_name = 'migration'");
     const { pid } = (await holder.query('SELECT pg_backend_pid() AS pid')).rows[0];
@@ -92,7 +92,7 @@ describeWithPgBouncer('behind a connection pooler', () => {
     await session.close();
   });
 
-  test('a real server is not mistaken for a pooler, over TCP, a socket or a command', async () => {
+  test('a real PostgreSQL server is not mistaken for a connection pooler, however it is reached', async () => {
     const socket = `postgres://postgres:${server.password}@/postgres?host=${server.socketDir}`;
     const url = server.url('postgres');
     for (const source of [{ url }, { url: socket.replace('@/', `@none:${server.port}/`) }, { url, ...behind() }]) {

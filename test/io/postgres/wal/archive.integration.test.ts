@@ -38,7 +38,7 @@ describe('an archive of pgBackRest', () => {
     expect(archive).toMatchObject({ to: at(20), unusable: ['repo2 (missing stanza path)'] });
   });
 
-  test('a restorable range ends at a gap, and resumes with the next base backup', async () => {
+  test('a point-in-time recovery window ends at a WAL gap, and resumes with the next base backup', async () => {
     const segments = { '1:1': [], '1:2': [at(20)], '1:4': [at(40)], '1:5': [at(45)] };
     const first = { from: at(11), to: at(20), missing: formatSegmentName('1:3') };
     expect(await read({ backups: [backup('1:1', 10)], segments })).toMatchObject({ to: at(20), spans: [first] });

@@ -39,7 +39,7 @@ async function createRepository(references: Record<string, string[]>, foreign = 
 
 const CHAINS = { F1: [], I1: ['F1'], I2: ['F1', 'I1'], F2: [] };
 
-test('a backup stays until all that depend on it have expired', async () => {
+test('a pgBackRest backup is kept until all backups that depend on it have expired', async () => {
   const { remove, listLabels } = await createRepository(CHAINS);
   expect([await remove('F1'), await remove('I1')]).toEqual([['busy'], ['busy']]);
   expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
@@ -47,24 +47,24 @@ test('a backup stays until all that depend on it have expired', async () => {
   expect(await listLabels()).toEqual(['F2']);
 });
 
-test('a backup stays while a later one names it only as its prior', async () => {
+test('a pgBackRest backup is kept while a later one names it as its prior backup', async () => {
   const { remove, listLabels } = await createRepository({ F1: [], I1: ['F1'], I2: ['F1'], F2: [] });
   expect(await remove('I1')).toEqual(['busy']);
   expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
 });
 
-test('somebody else’s backup stays, with all that it needs', async () => {
+test('a pgBackRest backup that someone else took is kept, with all that it depends on', async () => {
   const { remove, listLabels } = await createRepository(CHAINS, 'I2');
   for (const label of ['F1', 'I1', 'I2']) await remove(label);
   expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
 });
 
-test('an incremental backup whose full backup has expired is not ready', async () => {
+test('a pgBackRest incremental backup does not count as ready once its full backup has expired', async () => {
   const { snapshots } = await createRepository({ I1: ['F1'], F2: [] });
   expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, true]);
 });
 
-test('a missing pgbackrest is named', async () => {
+test('the error names pgbackrest if it is not installed', async () => {
   const janitor = createRepositoryJanitor(
     'acme',
     { stanza: 'db', repo: 1, via: [] },
@@ -73,14 +73,14 @@ test('a missing pgbackrest is named', async () => {
   await expect(janitor.list('bank')).rejects.toMatchObject({ remedy: expect.stringMatching(/Install pgbackrest/) });
 });
 
-test('a repository that is not mounted has not lost its backups', async () => {
+test('an unmounted pgBackRest repository gives an error, not an empty list of backups', async () => {
   const info = '[{"backup":[],"db":[],"status":{"code":1,"message":"missing stanza path"}}]';
   const repository = { stanza: 'db', repo: 1, via: ['sh', '-c', `echo '${info}'`] };
   const janitor = createRepositoryJanitor('acme', repository, { environment: process.env });
   await expect(janitor.list('bank')).rejects.toThrow(/missing stanza path/);
 });
 
-test('a backup must end within the log that the server wrote meanwhile', () => {
+test('a pgBackRest backup is refused if it ends outside the WAL that the server wrote meanwhile', () => {
   const check = (stop: string) => () => assertBackupWithinLog('db', { lsn: { start: null, stop } }, '0/1F00000', '1/0');
   expect(check('0/2000100')).not.toThrow();
   expect(check('0/1000100')).toThrow(/a copy of the server/);
