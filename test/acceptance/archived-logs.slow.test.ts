@@ -101,7 +101,7 @@ nodes:
     servers?.restore.find(({ run }) => run.includes(`--stanza=${role} `))?.run ?? '';
 
   test(
-    'after losing its sequencer’s server, the network is restored in order from archived logs and resumes',
+    'a network that lost its sequencer’s server is restored from archived WAL, and resumes',
     async () => {
       network.start();
       await sleep(3 * APART * 1000 + 3000);

@@ -137,7 +137,7 @@ nodes:
   );
 
   test.each([[['plan']], [['doctor']], [['status']], [['drill']], [['serve', '--once']]])(
-    '%s refuses the invalid config too',
+    'the command %s refuses a config with a misspelled key, and contacts no server',
     async (verb) => {
       const before = there.calls;
       expect(await cli(good.replace('every', 'evry'), verb)).toMatchObject({ status: 2 });
@@ -145,7 +145,7 @@ nodes:
     },
   );
 
-  test('with a valid config, the same command does contact the server', async () => {
+  test('control: with a valid config, the command does contact the database server', async () => {
     expect(await cli(good, ['backup'])).toMatchObject({ status: 4 });
     expect(there.calls).toBeGreaterThan(0);
   });

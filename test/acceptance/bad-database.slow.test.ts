@@ -42,18 +42,15 @@ describeWithPostgres('a database that cannot be dumped', () => {
     ['a user that the server does not know', (url) => Object.assign(url, { username: 'nobody' }), 2, 'WrongPassword'],
     ['a database that is not there', (url) => Object.assign(url, { pathname: '/nowhere' }), 2, 'NoSuchDatabase'],
     ['another program’s database', (url) => Object.assign(url, { pathname: '/postgres' }), 1, 'WrongDatabase'],
-  ])(
-    '%s fails the run with a named error and no backup, and the next run succeeds',
-    async (what, change, status, name) => {
-      const slot = what.replaceAll(/[^a-z]+/g, '-');
-      const env = { PARTICIPANT_DB_URL: changed(fixture.network.participantUrl, change) };
-      const result = await fixture.run(['backup', '--slot', slot], env);
-      expectFailure(result, status, name);
-      expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
-      expectNothingVisible(before, await readVaultState(fixture));
-      await nextSucceeds(slot);
-    },
-  );
+  ])('%s fails the backup with a named error, and the next backup succeeds', async (what, change, status, name) => {
+    const slot = what.replaceAll(/[^a-z]+/g, '-');
+    const env = { PARTICIPANT_DB_URL: changed(fixture.network.participantUrl, change) };
+    const result = await fixture.run(['backup', '--slot', slot], env);
+    expectFailure(result, status, name);
+    expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
+    expectNothingVisible(before, await readVaultState(fixture));
+    await nextSucceeds(slot);
+  });
 
   test.each([
     // 300 kB of some 4 MB.

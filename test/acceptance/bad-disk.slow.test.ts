@@ -85,7 +85,7 @@ describeWithMounts('a vault on a disk of its own', () => {
     },
   );
 
-  test('on a read-only mount, the run exits with 4 and changes nothing, and the next run succeeds', async () => {
+  test('a backup to a read-only mount exits with 4 and changes nothing; the next one succeeds', async () => {
     expect(mount('-o', 'remount,ro', disk)).toBe(true);
     try {
       const result = await backup('read-only');
@@ -123,7 +123,7 @@ describeWithPostgres('a wrong vault path', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('a file in place of the vault is refused with exit 5, and is not changed', async () => {
+  test('backup exits with 5 if the vault’s path is a file, and leaves the file alone', async () => {
     await writeFile(join(fixture.folder, 'a-file'), 'precious');
     const config = await fixture.config('file.yaml', fixture.yaml.replace('./vault', './a-file'));
     expectFailure(await fixture.run(['backup', '--config', config]), 5, 'VaultUnfit');

@@ -67,7 +67,7 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
     before = after;
   }
 
-  test('each failure of the identities endpoint is reported by name, and the databases are still backed up', async () => {
+  test('databases are still backed up if fetching identities fails, and the error is named', async () => {
     const runs: Promise<ProgramResult>[] = [];
     for (const [fault] of FAULTS) {
       const { result } = await failing(fault, fault);
@@ -81,7 +81,7 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
     await expectDatabasesOf(FAULTS.length);
   });
 
-  test('the databases are still backed up if the validator’s endpoint returns another participant’s identities', async () => {
+  test('databases are still backed up if the validator returns another participant’s identities', async () => {
     const registered = `protocol: splice\n    participant: ${fixture.network.who.id}`;
     const config = await fixture.config('registered.yaml', fixture.yaml.replace('protocol: splice', registered));
     const ofRegistered = await (await failing('foreign', 'registered', config)).result;
@@ -91,7 +91,7 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
     await expectDatabasesOf(2);
   });
 
-  test('wrong token server settings are reported before the validator is contacted', async () => {
+  test('wrong OAuth token server settings are reported before the validator is contacted', async () => {
     const { requestCount } = fixture.validator;
     for (const [what, from, to, name] of WRONG_AUTH) {
       const yaml = fixture.yaml.replace(from, to.replace('VALIDATOR', fixture.validator.url));

@@ -92,7 +92,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
         }),
     });
 
-  test('dumps of a real Canton network taken in the right order verify, with the recorded ledger positions', async () => {
+  test('correctly ordered dumps of a real Canton network verify, and contain the recorded ledger offsets', async () => {
     const set = (await backup('a', 'ordered')).sealManifest?.set ?? '';
     const report = await prove([set]);
     expect(report.sets).toMatchObject([{ set, status: 'proven', findings: [] }]);
@@ -117,7 +117,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     );
   });
 
-  test('dumps are rejected if the sequencer’s is older than its participant’s, and both timestamps are reported', async () => {
+  test('a sequencer dump older than its participant’s is rejected, with both timestamps', async () => {
     const refused: Error = await backup('b', 'forked').then(
       () => Promise.reject(new Error('it was sealed')),
       (error: Error) => error,

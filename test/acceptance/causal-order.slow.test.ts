@@ -93,7 +93,7 @@ nodes:
     });
   }
 
-  test(`${ROUNDS} runs in the right order give ${ROUNDS} backups that pass deep verification`, async () => {
+  test(`${ROUNDS} runs that dump app before participant give ${ROUNDS} backups that verify`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await runBackupInProcess({ ...fixture, vault, before: oneIngestion }, slot);
     const report = await prove(vault);
@@ -101,7 +101,7 @@ nodes:
     expect(report.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
   });
 
-  test(`${ROUNDS} backups taken in reverse order all fail verification`, async () => {
+  test(`${ROUNDS} backups that dump the participant before its app all fail verification`, async () => {
     const vault = new MemoryVault();
     const reversed: Protocol = { ...splice, order: [['participant', 'validator-app']], laws: [] };
     for (const slot of slots)
@@ -115,7 +115,7 @@ nodes:
     }
   });
 
-  test(`${ROUNDS} reverse-order backups with forged receipts and positions fail when the dumps are read`, async () => {
+  test(`reading the dumps exposes ${ROUNDS} wrongly ordered backups whose recorded offsets were forged`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({

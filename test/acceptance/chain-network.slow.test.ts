@@ -92,7 +92,7 @@ nodes:
     expect(await cli('verify', '--all', '--deep')).toMatchObject({ exit: 0, code: 'PROVEN_DEEP' });
   });
 
-  test('the export stops at the height of a lagging validator, and continues when it has caught up', async () => {
+  test('the block export stops at a lagging validator’s height, and continues once it catches up', async () => {
     setHead(100);
     nodes[2]?.setHead(95);
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 95 } });
@@ -108,7 +108,7 @@ nodes:
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 105 } });
   });
 
-  test('the export stops below the blocks where one validator is on another fork', async () => {
+  test('the block export stops before the first block where one validator is on another fork', async () => {
     setHead(115);
     for (let number = 110; number <= 115; number++) {
       const hash = `0x${number.toString(16).padStart(64, 'f')}`;
@@ -120,7 +120,7 @@ nodes:
     expect(stalled.error?.message).toMatch(/bank-3 has \w+ for block 110: it is on another branch/);
   });
 
-  test('a stopped validator is reported, and skipped if the config allows it', async () => {
+  test('a chain backup reports a stopped validator, and skips it if the config allows', async () => {
     await nodes[3]?.[Symbol.asyncDispose]();
     const stalled = await backup();
     expect(stalled).toMatchObject({ exit: 4, error: { name: 'ConsensusStalled' } });

@@ -170,7 +170,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('the dump task writes an encrypted dump to the vault, with its positions and result', async () => {
+  test('the dump task writes an encrypted dump, its ledger offsets and its result to the vault', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: 0 });
@@ -209,7 +209,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
   });
 
-  test('the dump task does not start without holding the lease', async () => {
+  test('the dump task does not start unless its run holds the backup lock', async () => {
     const order = orderAt('nobody');
     expect(await start(order).ended).toMatchObject({ code: 5 });
     expect(await keysOf(order)).toEqual([]);
@@ -337,7 +337,7 @@ describeWithPostgres('the program of the dump task', () => {
       });
     }
 
-    test('two dump tasks and the identities form a backup that passes deep verification', async () => {
+    test('two dump tasks and a validator’s identities form a backup that passes `verify --deep`', async () => {
       const before = ecs.tasks().length;
       const state = await backup('set');
       expect(state).toMatchObject({ sealManifest: { verdict: 'proven' } });

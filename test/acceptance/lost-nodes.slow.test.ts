@@ -128,7 +128,7 @@ nodes:
     });
   });
 
-  test('a plan for one node that would fork the others is refused until they are rolled back', async () => {
+  test('restoring one node is refused if that would fork others, until they are rolled back', async () => {
     for (const node of ['bank', 'sync']) await backup(node);
     await network.oneEvent();
     await network.stop();

@@ -82,7 +82,7 @@ const suite = (): void => {
   }
 
   test(
-    'a network is restored from the logs of RDS and self-hosted servers, with no node ahead of its source',
+    'a point-in-time restore across RDS and self-hosted servers leaves no node ahead of its sequencer',
     async () => {
       toy.start();
       await sleep(3 * APART * 1000 + 3000);

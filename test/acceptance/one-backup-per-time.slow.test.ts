@@ -132,7 +132,7 @@ describeWithPostgres('one scheduled time', () => {
   });
 
   test.each(MOMENTS)(
-    'a backup killed when it %s is taken over by the next run at once, which gives one backup',
+    'a backup killed when it %s is taken over at once by the next run, without a duplicate',
     async (moment, sign) => {
       const slot = await killedAt(moment, sign);
       await expectNothingLeft();
@@ -153,7 +153,7 @@ describeWithPostgres('one scheduled time', () => {
     ['SIGTERM', 143],
     ['SIGINT', 130],
   ] as const)(
-    'a run stopped by %s during a dump exits with %i, stores no backup, and releases its lease',
+    'a backup stopped by %s during a dump exits with %i, stores nothing, and releases its lock',
     async (signal, status) => {
       const slot = signal.toLowerCase();
       const run = await dumpingFor(slot);
@@ -178,7 +178,7 @@ describeWithPostgres('one scheduled time', () => {
     },
   );
 
-  test('a second signal stops the run at once, and the next run takes over without waiting', async () => {
+  test('a second signal stops a backup at once, and the next run takes over without waiting', async () => {
     const run = await dumpingFor('impatient');
     const exit = once(run, 'exit');
     run.kill('SIGINT');

@@ -171,7 +171,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(result).toContain('no Lambda can back up participant of participant-1');
   });
 
-  test('each config mistake is reported without a stack trace', () => {
+  test('a user’s CDK app reports each config mistake without a stack trace', () => {
     writeFileSync(join(folder, 'wrong.yaml'), CONFIG.replace('protocol: canton', 'protocol: cantn'));
     const result = failing(() => bin('tsx/dist/cli.mjs', ['bin/my.ts'], { CONFIG: 'wrong.yaml' }));
     expect(result).toContain('wrong.yaml:12:');

@@ -84,7 +84,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('is advised by doctor and plan once a database has outgrown dumps', async () => {
+  test('doctor and `plan` recommend pgBackRest once a database is too large for dumps', async () => {
     const query = `SELECT current_setting('data_directory') || '/base/' || oid FROM pg_database WHERE datname = 'app'`;
     const { stdout } = await promisify(exec)(`psql -XAtc "${query}" ${network.url('app')}`);
     // PostgreSQL adds up the lengths of the files, and a sparse one takes no room.
@@ -99,7 +99,7 @@ nodes:
     await rm(join(cwd, 'vault'), { recursive: true });
   });
 
-  test('takes one backup for two databases of one server, prunes it, and notices when pgBackRest expires it', async () => {
+  test('two databases on one server share a pgBackRest backup, whose expiry by either tool is tracked', async () => {
     const server = network.server('participant');
     await promisify(exec)(
       `psql -Xq -c 'CREATE DATABASE app' -c '\\c app' -c "${SCHEMA.app}" ${server.url('postgres')}`,
@@ -143,7 +143,7 @@ nodes:
     await rm(join(cwd, 'vault'), { recursive: true });
   });
 
-  test('a validator is backed up by pgBackRest under load, refused in the wrong order, and restored by the printed steps', async () => {
+  test('a busy validator is restored from pgBackRest, and a wrongly ordered backup is refused', async () => {
     network.start();
     await network.oneEvent();
     await configure('typo');

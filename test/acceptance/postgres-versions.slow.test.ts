@@ -105,7 +105,7 @@ nodes:
     expect(drill.stdout).toContain(`ledgerhold postgres install ${newest}`);
   });
 
-  test('a backup that an earlier release made with newer tools than the server is restored', async () => {
+  test('an earlier release’s backup restores even if its pg_dump was newer than the server', async () => {
     const key = ['--public-key', join(FIXTURE, 'public-key.pem')];
     const drill = await run(['drill', '--vault', join(FIXTURE, 'vault'), ...key]);
     expect([drill.exit, drill.json()['outcome']]).toEqual([0, 'passed']);

@@ -69,7 +69,7 @@ nodes:
     expect(JSON.stringify(planned.json)).toContain('splice-sv');
   });
 
-  test('identities of another super validator are not stored, and the backup records that', async () => {
+  test('a backup omits identities that belong to another super validator, and says so', async () => {
     const own = owner;
     owner = `PAR::other::1220${'cd'.repeat(32)}`;
     const { exit, json } = await cli('backup');

@@ -61,7 +61,7 @@ nodes:
   }
 
   test(
-    `in ${4 * TIMES} ordered backups, no database is ahead of the one it reads from`,
+    `in ${4 * TIMES} correctly ordered backups, no Canton database is ahead of the one it reads from`,
     async () => {
       expect(await runs(4 * TIMES, canton)).toEqual(Array.from({ length: 4 * TIMES }, () => ['proven']));
     },

@@ -68,18 +68,18 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     return { exit, json: json() };
   };
 
-  test('backups of a node with eleven components verify, each app against its own participant', async () => {
+  test('backups of a node with eleven components verify, comparing each app with its own participant', async () => {
     const { exit, json } = await cli('backup');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const proved = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(proved).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('a restore test restores all eleven components, and finds the ledger positions that were backed up', async () => {
+  test('a restore test restores all eleven components, and finds the backed-up ledger offsets', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 
-  test('an app that names no participant is compared with all of them, and `plan` says so', async () => {
+  test('an app with no configured participant is checked against all participants, and `plan` says so', async () => {
     const planned = await cli('plan', '--config', 'unclear.yaml');
     expect(JSON.stringify(planned.json)).toContain('shop, ledger-view: compared with every participant');
     const refused = await cli('backup', '--config', 'unclear.yaml');
@@ -87,7 +87,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect((await readdir(join(folder, 'vault-of-unclear'))).includes('manifests')).toBe(false);
   });
 
-  test('two synchronizers in one node are compared separately', async () => {
+  test('each of a node’s two synchronizers is checked for consistency separately', async () => {
     const { exit, json } = await cli('backup', '--config', 'two.yaml');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
   });

@@ -68,7 +68,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     expect(shown.stdout).toMatch(/state +expired: /);
   });
 
-  test('without a public key the result is UNKNOWN, even if the vault contains a key', async () => {
+  test('verify answers UNKNOWN unless given a public key, even if the vault contains one', async () => {
     expect(await verify()).toMatchObject({ status: 3, json: { ok: false, code: 'UNKNOWN' } });
   });
 
@@ -86,7 +86,7 @@ describeWithPostgres('an outsider with only a vault and a public key', () => {
     expect(stdout).not.toMatch(/^Verified/m);
   });
 
-  test('verify --deep without a decryption key does not claim that the ledger positions were checked', async () => {
+  test('verify --deep without a decryption key does not claim to have checked the ledger offsets', async () => {
     expect((await verify('--deep', ...key)).status).not.toBe(0);
     expect(await verify('--deep', '--identity', 'identity.txt', ...key)).toMatchObject({
       status: 0,

@@ -26,7 +26,7 @@ const byName = (fake: { readonly executions: unknown }, id: string) => {
   return found;
 };
 
-test('a Step Functions execution’s name has the node, scheduled time and start time, within the limits of Step Functions', () => {
+test('a Step Functions execution gets a valid name with the node, scheduled time and start time', () => {
   const now = new Date('2026-11-21T10:00:00.500Z');
   const name = buildExecutionName('validator-1', '2026-11-21T09:00:00Z', now);
   expect(name).toMatch(/^validator-1-2026-11-21T090000Z-[0-9a-z]+$/);
@@ -35,7 +35,7 @@ test('a Step Functions execution’s name has the node, scheduled time and start
   expect(longest).toMatch(/^[\w.-]{1,80}$/);
 });
 
-test('a lease held by a Step Functions execution is recognized by its ARN', () => {
+test('a backup lock held by a Step Functions execution is recognized by its ARN', () => {
   expect(isExecutionArn('arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-a_Backup:x')).toBe(true);
   expect(isExecutionArn('arn:aws-us-gov:states:us-gov-west-1:111111111111:execution:m:x')).toBe(true);
   expect(isExecutionArn('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);
@@ -59,7 +59,7 @@ describe('Step Functions executions', () => {
     expect(await captureRejection(fake.ours.start('n-1', { run: 1 }))).toMatchObject({ name: 'ExecutionNameTaken' });
   });
 
-  test('a Step Functions execution is described by how it ended, and a missing one as absent', async () => {
+  test('looking up a Step Functions execution tells how it ended, or that it does not exist', async () => {
     await using fake = await opened();
     const good = await fake.ours.start('a', {});
     const bad = await fake.ours.start('b', {});
@@ -76,7 +76,7 @@ describe('Step Functions executions', () => {
     expect(await fake.ours.describe(`${String(good)}x`)).toBeUndefined();
   });
 
-  test('an unknown execution status is not treated as running', async () => {
+  test('an unknown Step Functions execution status is not treated as running', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     byName(fake, id).end('SOMETHING_NEW');
@@ -94,7 +94,7 @@ describe('Step Functions executions', () => {
     expect([...(await fake.ours.listRunning())].sort()).toEqual(ids.filter((_, index) => index !== 2));
   });
 
-  test('progress lists the workflow states entered since the last call, oldest first, with their component', async () => {
+  test('backup progress lists the Step Functions states entered since the last poll, oldest first', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     const execution = byName(fake, id);
@@ -134,7 +134,7 @@ describe('Step Functions executions', () => {
 });
 
 describe('redriving a Step Functions execution', () => {
-  test('an execution whose run was taken over stops before its next write, and no manifest refers to its files', async () => {
+  test('a Step Functions backup that another run took over stops writing, and its files go unused', async () => {
     await using fake = await opened();
     const fixture = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     const slot = '2026-11-01T00:00:00Z';

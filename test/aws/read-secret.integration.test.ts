@@ -16,7 +16,7 @@ describe('readSecretValue', () => {
     mock.reset();
   });
 
-  test('returns the text of a Secrets Manager secret', async () => {
+  test('reading a Secrets Manager secret returns its text', async () => {
     mock.on(GetSecretValueCommand, { SecretId: 'db' }).resolves({ SecretString: 'postgres://u:p@h/d' });
     expect(await readSecretValue('db', client)).toBe('postgres://u:p@h/d');
   });

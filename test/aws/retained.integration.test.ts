@@ -48,7 +48,7 @@ function clientsWith(others: Answers) {
 const found = (others: Answers = {}) =>
   findRetainedResources(clientsWith(others), { network: 'acme', signing: keyNumber(3), backups: keyNumber(2) });
 
-test('finds the AWS resources that a deleted stack left behind for a vault', async () => {
+test('the AWS resources that a deleted vault stack left behind are found', async () => {
   expect(await found()).toEqual({
     bucket: 'acme-vault',
     accessLogs: 'acme-logs',
@@ -57,12 +57,12 @@ test('finds the AWS resources that a deleted stack left behind for a vault', asy
   });
 });
 
-test('a retained vault is found even if some of its keys were lost with their Region', async () => {
+test('a deleted stack’s vault is found even if some KMS keys were lost with their Region', async () => {
   const { keys } = await findRetainedResources(clientsWith({}), { network: 'acme' });
   expect(keys).toEqual({ vault: keyNumber(1), identities: keyNumber(4) });
 });
 
-test('a retained second vault’s key is found after its stack is deleted, and nothing without a bucket', async () => {
+test('the off-site vault’s KMS key is found after its stack is deleted, if the bucket remains', async () => {
   expect(await findRetainedSecondVault(clientsWith({}), 'alias/second')).toEqual({
     key: keyNumber(1),
     accessLogs: 'acme-logs',
@@ -89,7 +89,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('a first-release vault, whose KMS keys have no aliases, is not reported as left over', async () => {
+  test('a deployed first-release vault, without KMS aliases, is not mistaken for a deleted stack’s', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
@@ -97,11 +97,11 @@ describe('retained resources in a deployed network', () => {
     expect(await isVaultStackDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
   });
 
-  test('the secrets’ KMS key counts as left over if no stack has one', async () => {
+  test('the secrets’ KMS key counts as left by a deleted stack if no deployed stack has one', async () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
-  test('a retained secret under a key that the stack cannot use is refused, with the command to fix it', async () => {
+  test('a leftover secret is refused, with a fix, if the new stack cannot use its KMS key', async () => {
     const remedy = expect.stringContaining(`update-secret --secret-id ${SECRET.Name} --kms-key-id ${keyNumber(5)}`);
     const refused = { name: 'RetainedUnusable', remedy };
     await expect(findRetainedSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);

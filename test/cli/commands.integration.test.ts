@@ -29,7 +29,7 @@ describe('the commands that read a vault', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('`sets` lists backups oldest first, also with only the vault’s address', async () => {
+  test('the `sets` command lists backups oldest first, even with only the vault’s address', async () => {
     const { exit, json } = await cli('sets', '--vault', './vault');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -52,7 +52,7 @@ describe('the commands that read a vault', () => {
     });
   });
 
-  test('`sets` and `show` check signatures against a given key', async () => {
+  test('the `sets` and `show` commands check backup signatures against a given public key', async () => {
     for (const args of [['sets'], ['show', 'latest']]) {
       const own = await cli(...args, '--vault', './vault', '--public-key', 'own.pem');
       expect(own.exit).toBe(0);
@@ -89,7 +89,7 @@ describe('the commands that read a vault', () => {
     await rm(join(cwd, 'vault', getLeaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));
   });
 
-  test('plan shows the stages, the calls and what retention would do, and writes nothing', async () => {
+  test('`plan` previews a backup’s order, calls and retention, and writes nothing', async () => {
     const before = await readFile(join(cwd, 'vault/format.json'));
     const { exit, json } = await cli('plan');
     expect(exit).toBe(0);

@@ -60,7 +60,7 @@ test('help has at most six command groups, starts with everyday commands, and le
 test.each([
   ['sets', 'list'],
   ['drill', 'restore test'],
-])('`%s` has the options of `%s`', (old, current) => {
+])('the old command `%s` has the same options as `%s`', (old, current) => {
   const listFlags = (path: string) => listCommands(program)[paths.indexOf(path)]?.options.map(({ flags }) => flags);
   expect(listFlags(old)).toContain('--node <name>');
   expect(listFlags(current)).toEqual(listFlags(old));
@@ -86,7 +86,7 @@ describe('choosing the config file', () => {
     expect(stderr).toContain(`/no-such-folder/${file}`);
   });
 
-  test('a printed command includes the config’s path if the environment variable points to another config', () => {
+  test('a suggested command includes the config’s path if the environment points to another config', () => {
     const format = (env: object) =>
       createBaseContext({ flags: { config: 'ledgerhold.yaml' }, env } as CliContext).formatCommand(['backup']);
     expect(format({})).toBe('ledgerhold backup');

@@ -122,7 +122,7 @@ describe('damage in a vault is a violation', () => {
     ['names another node', (text: string) => text.replace('"node":"c', '"node":"b')],
     ['is too large', (text: string) => text.padEnd(5 * 2 ** 20)],
     ['is nested too deeply', () => `${'['.repeat(50_000)}${']'.repeat(50_000)}`],
-  ])('verify fails on a record that %s', async (_, damage) => {
+  ])('verify fails on a metadata record that %s', async (_, damage) => {
     writeFileSync(at(RECORD), damage(readFileSync(at(RECORD), 'utf8')));
     expect(await verify(undefined, '--all')).toMatchObject({ exit: 1, stdout: expect.stringMatching(/^FAILED: /) });
   });
@@ -148,7 +148,7 @@ describe('damage in a vault is a violation', () => {
   });
 });
 
-test('a tar archive is not read beyond 100 damaged files', async () => {
+test('reading a tar archive stops after 100 damaged files', async () => {
   const entries = Array.from({ length: 1000 }, (_, n) => ({
     name: `${n}.rlp`,
     bytes: Uint8Array.of(0xf9, 2, 0, 0xf9),

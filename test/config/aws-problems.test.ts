@@ -96,7 +96,7 @@ describe('copies in the second vault', () => {
   const other = { account: '222222222222', region: 'eu-west-1' };
   const keep = { keepLast: 12, daily: 14, weekly: 4 };
 
-  test('snapshot copies are limited by their own retention, and count against their own quota', () => {
+  test('RDS snapshot copies have their own retention, and count against their own quota', () => {
     expect(computeCopyBudgets(withSecond(other, keep))).toEqual([{ kind: 'instance', most: 54, limit: 100 }]);
     expect(findAwsProblems(withSecond(other, { keepLast: 60 }))).toMatchObject([
       { id: 'instance-copy-quota', message: expect.stringMatching(/^from day 9 on .* 122 copies/) },
@@ -117,7 +117,7 @@ describe('copies in the second vault', () => {
     expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
   });
 
-  test('a retention for copies is refused where nothing would apply it', () => {
+  test('a retention setting for the off-site vault is refused where nothing would enforce it', () => {
     expect(() => withSecond({ endpoint: 'https://s3.example.com' }, keep)).toThrow(
       'only a folder, or a bucket that `cdk` deploys',
     );
@@ -142,7 +142,7 @@ describe('subnets in another order', () => {
   });
 });
 
-test('a deployment that notifies nobody gets a warning, even if `serve` has receivers', () => {
+test('an AWS deployment with no alarm recipients gets a warning, even if `serve` has some', () => {
   const warn = (notify?: object) => summarize(parse([canton('a')], { aws, notify }), { isDeploying: true });
   expect(warn()).toEqual(['warn notifies-nobody acme']);
   expect(warn({ slack: { url: 'https://chat.example.com/hook' } })).toEqual(['warn notifies-nobody acme']);

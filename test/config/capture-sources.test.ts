@@ -48,7 +48,7 @@ test.each([
   expect(sourcesOf(identities)?.['identities']).toMatchObject({ elsewhere: { kind: 'identities' } });
 });
 
-test('private addresses are accepted only for nodes in a private network', () => {
+test('a Lambda may fetch identities from a private address only for a node in a VPC', () => {
   const vpc = `
     vpc: { id: vpc-0a1b2c3d, subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }`;
   const identities = `{ url: 'https://v.internal', auth: { ${auth}, clientSecret: { secretsManager: '${ARN}' } } }`;

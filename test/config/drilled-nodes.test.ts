@@ -37,7 +37,7 @@ test('AWS runs restore tests for nodes with databases in RDS', () => {
   expect(drilled({})).toEqual([['in-rds', true]]);
 });
 
-test('with `open`, a restore test also decrypts the dumps made by its tasks', () => {
+test('with the `open` setting, AWS restore tests also cover nodes that ECS tasks dump', () => {
   expect(drilled({ open: true })).toEqual([
     ['in-rds', true],
     ['in-tasks', false],

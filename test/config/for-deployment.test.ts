@@ -4,7 +4,7 @@ import { type ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
 
-test('a deployment needs no vault, signing or encryption settings, but the command line reports each as missing', () => {
+test('vault, signing and encryption settings are optional for a deployment, but not for the CLI', () => {
   const text = `network: acme\n${NODE}\n`;
   expect(parseConfigForCdkDeploy('ledgerhold.yaml', text)).toMatchObject({ network: 'acme' });
   const problems = (): readonly string[] => {
@@ -29,7 +29,7 @@ test.each(['', 'a text', '[1, 2]'])('a file with "%s" is refused as an invalid c
   );
 });
 
-test('a self-registering member needs no bucket in the config, and a partial one is refused', () => {
+test('a self-registering consortium member needs no bucket in the config, and a partial one is refused', () => {
   const member = (more: string) =>
     `network: acme\n${NODE}\nmembers: [{ id: bank-a, account: '222222222222'${more} }]\n`;
   expect(parseConfigForCdkDeploy('ledgerhold.yaml', member('')).members).toHaveLength(1);
@@ -38,7 +38,7 @@ test('a self-registering member needs no bucket in the config, and a partial one
   );
 });
 
-test('a period that EventBridge cannot schedule is refused with its position, but works for `serve`', () => {
+test('a backup interval that EventBridge cannot schedule is refused for AWS, but works for `serve`', () => {
   const text = `network: acme
 vault: { folder: vault }
 signing: { keyFile: key.pem }

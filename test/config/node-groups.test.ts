@@ -42,7 +42,7 @@ describe('grouping nodes into stacks', () => {
     ]);
   });
 
-  test('node groups fit the limits of a Lambda and a stack, and do not change when a node is appended', () => {
+  test('nodes are grouped to fit Lambda and stack limits, and adding a node keeps the groups', () => {
     const nodes = Array.from({ length: 1000 }, (_, n) =>
       node(`node-${n}`, n % 7 === 0 ? vpc('1') : undefined, (n % 30) + 1),
     );

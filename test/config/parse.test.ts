@@ -37,7 +37,7 @@ describe('parseConfig', () => {
     expect(timeZone).toBe('UTC');
   });
 
-  test('the config parser accepts settings for the nodes and members of later versions', () => {
+  test('the config parser accepts node and consortium member settings meant for later versions', () => {
     const text = `
 network: acme-prod
 vault: { s3: { bucket: acme-backups, prefix: ledgers, region: eu-central-1, account: '111111111111' } }
@@ -103,7 +103,7 @@ describe('a config that is not valid', () => {
     test.each([
       ['an account', '{ bucket: second, region: eu-west-1 }'],
       ['a Region', "{ bucket: second, account: '222222222222' }"],
-    ])('a second vault in S3 needs %s when it is deployed on AWS', (what, s3) => {
+    ])('an off-site vault in S3 needs %s when it is deployed on AWS', (what, s3) => {
       const problems = problemsOf(withSecond(s3));
       expect(problems).toMatchObject([{ path: 'secondVault.s3' }]);
       expect(problems[0]?.message).toContain(
@@ -111,11 +111,11 @@ describe('a config that is not valid', () => {
       );
     });
 
-    test('both missing settings of a second vault in S3 are reported at once', () => {
+    test('both missing settings of an off-site vault in S3 are reported at once', () => {
       expect(problemsOf(withSecond('{ bucket: second }'))).toHaveLength(2);
     });
 
-    test('a second vault needs the AWS settings only when it is on AWS and deployed', () => {
+    test('an off-site vault needs AWS settings only if it is deployed on AWS', () => {
       for (const text of [
         withSecond("{ bucket: second, region: eu-west-1, account: '222222222222' }"),
         withSecond('{ bucket: second, endpoint: https://s3.example.com }'),
@@ -142,7 +142,7 @@ describe('a config that is not valid', () => {
   });
 
   test.each(['30 seconds', '60 days'])(
-    'the config rejects a limit that lets dumps start %s apart, as a run would',
+    'the config rejects %s as the maximum time between a backup’s dumps',
     (maxSpread) => {
       const [problem] = problemsOf(changed(splice, 'every: 4 hours', `maxSpread: ${maxSpread}`));
       expect(problem).toMatchObject({ path: 'nodes[0].maxSpread', message: 'write a time from 1 minute to 2 days' });

@@ -25,14 +25,14 @@ ${second}`,
   );
 
 describe('the payloads beside a chain', () => {
-  test('private payloads count as a separate node, which is backed up whenever its chain is', () => {
+  test('Tessera’s private payloads count as a separate node, backed up whenever its chain is', () => {
     const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();
     expect(payloads && getIntervalSeconds(payloads)).toBe(12 * 3600);
   });
 
-  test('naming the chain includes its payloads, which can also be named alone', () => {
+  test('selecting a chain includes its Tessera payloads, which can also be selected alone', () => {
     expect(selectNamedOrEnabledNodes(config(), undefined).map(({ name }) => name)).toEqual([
       'consortium',
       'consortium-tessera',
@@ -60,7 +60,7 @@ describe('the payloads beside a chain', () => {
       },
       'this name is used for the backups',
     ],
-  ])('a config for private payloads is refused with %s', (_, given, message) => {
+  ])('a config for Tessera’s private payloads is refused with %s', (_, given, message) => {
     expect(() => config(given)).toThrow(ConfigInvalid);
     expect(() => config(given)).toThrow(message);
   });

@@ -22,10 +22,10 @@ test('databases may share a pgBackRest stanza, or have one each', () => {
   expect(parse(formatNode('a', 'two', 'app'))).not.toThrow();
 });
 
-test('two servers of a node cannot have the same stanza name', () => {
+test('two servers of a node cannot have the same pgBackRest stanza name', () => {
   expect(parse(formatNode('a', 'two', 'db'))).toThrow(/this stanza behind another `via`/);
 });
 
-test('two nodes cannot share a stanza', () => {
+test('two nodes cannot share a pgBackRest stanza', () => {
   expect(parse(formatNode('a', 'one', 'db') + formatNode('b', 'one', 'db'))).toThrow(/roll both back/);
 });

@@ -29,11 +29,11 @@ test('the recovery config for the second AWS account names no key of the first',
   });
 });
 
-test('in another Region of the same account, roles get that Region in their names', () => {
+test('a recovery config for another Region of the same account puts that Region in IAM role names', () => {
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-west-1'))?.aws.regionInNames).toBe(true);
 });
 
-test('no recovery config is made if the second vault is in the same account and Region', () => {
+test('no recovery config is made if the off-site vault is in the same account and Region', () => {
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-central-1'))).toBeUndefined();
 });
 

@@ -92,7 +92,7 @@ describe('a node whose writers are stopped', () => {
   const quiesce = 'quiesce: { stop: stop-all, start: start-all }, ';
   const db = 'rds: db, positions: { url: "postgres://reader@db/name" }';
 
-  test('with `quiesce`, databases may share an instance even if another instance is ordered between them', () => {
+  test('if backups stop the node, databases may share an RDS instance regardless of backup order', () => {
     const shared = `participant: { ${db} }, mediator: { ${db} }, sequencer: { ${db} }`;
     expect(problemsOf(shared)).toEqual([]);
     const components = shared.replace('mediator: { rds: db', 'mediator: { rds: other');
@@ -100,7 +100,7 @@ describe('a node whose writers are stopped', () => {
     expect(problemsOf(components)).toEqual([expect.stringContaining('stop what writes to them with `quiesce`')]);
   });
 
-  test('with `quiesce`, each RDS database needs an address at which to check for writers', () => {
+  test('if backups stop the node, each RDS database needs an address to check for writers', () => {
     const components = `participant: { rds: db }, sequencer: { ${db} }`;
     expect(problemsOf(components, quiesce)).toEqual([
       `${at}.participant: with \`quiesce\`, a run checks that nothing writes to this database. Give its user and name: positions: { url: … }`,

@@ -43,7 +43,7 @@ test.each([
   expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
 });
 
-test('the stored config keeps an alarm receiver only if its address refers to a secret', () => {
+test('the config stored with backups keeps an alarm receiver only if its address is a secret reference', () => {
   const notify = `notify:
   slack: { url: 'https://chat.example.org/hunter2' }
   deadMansSwitch: { url: 'https://ping.example.org/hunter2' }

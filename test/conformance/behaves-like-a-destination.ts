@@ -65,7 +65,7 @@ export function behavesLikeADestination(
     if (!copies) testFailedPuts(the);
     if (readsBack) testReadBack(the);
     else testReadDenied(the);
-    test('a destination check can be repeated, and finds no problem', async () => {
+    test('checking a working upload destination finds no problem, even when repeated', async () => {
       expect(await the().destination.check()).toEqual([]);
       expect(await the().destination.check()).toEqual([]);
     });
@@ -101,13 +101,13 @@ function testPuts(the: () => DestinationUnderTest): void {
 }
 
 function testNoOverwrite(the: () => DestinationUnderTest): void {
-  test('a second put reports that the object exists, and changes nothing', async () => {
+  test('a second upload to a key reports that the object exists, and changes nothing', async () => {
     await put(the(), 'twice', toBytes('once'));
     expect((await put(the(), 'twice', toBytes('once'))).outcome).not.toBe('written');
     expect(await the().held('twice')).toEqual(toBytes('once'));
   });
 
-  test('an existing object with other bytes is kept, and is not reported as equal or written', async () => {
+  test('an upload keeps an existing object with other bytes, and reports neither a match nor a write', async () => {
     await the().plant('planted', toBytes('theirs'));
     const outcome = await put(the(), 'planted', toBytes('ours')).then(
       (stored) => stored.outcome,
@@ -131,7 +131,7 @@ function testNoOverwrite(the: () => DestinationUnderTest): void {
 }
 
 function testAbortBeforePut(the: () => DestinationUnderTest): void {
-  test('an already aborted signal stops a put before its body is read', async () => {
+  test('an already aborted upload stops before its body is read', async () => {
     const signal = AbortSignal.abort(new Error('too late'));
     const bytes = toBytes('x');
     await the().provide('aborted/before', bytes);
@@ -147,7 +147,7 @@ function testAbortBeforePut(the: () => DestinationUnderTest): void {
 }
 
 function testFailedPuts(the: () => DestinationUnderTest): void {
-  test('a put whose body fails stores nothing, rejects with that error, and leaves the key free', async () => {
+  test('an upload whose stream fails stores nothing, rejects with that error, and leaves the key free', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const reason = Object.assign(new Error('the vault is away'), { code: 'ECONNRESET' });
       const bytes = generateNoise(3_000_001);
@@ -162,7 +162,7 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
     }
   });
 
-  test('a body that fails its checksum at the very end stores nothing', async () => {
+  test('an upload that fails its checksum at the very end stores nothing', async () => {
     const bytes = generateNoise(300_000);
     const damaged = new HistoryDamaged('not what was sealed', 'Verify.');
     async function* streamThenReportDamage(): AsyncGenerator<Uint8Array> {
@@ -175,7 +175,7 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
     expect(await the().held('damaged')).toBeUndefined();
   });
 
-  test('an abort while the body is stalled rejects with its reason, and stores nothing', async () => {
+  test('aborting a stalled upload rejects with the abort reason, and stores nothing', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const controller = new AbortController();
       const reason = Object.assign(new Error('interrupted'), { code: 'ECONNRESET' });

@@ -8,12 +8,12 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const parseSampleNode = () => ledger.node?.parse(sample) as unknown as SetNode;
 
   describe(`${name} behaves like a ledger`, () => {
-    test('a ledger’s protocol and its config nodes use the ledger’s name', () => {
+    test('a ledger adapter uses one name for itself, its protocol and its nodes in the config', () => {
       expect(protocol.name).toBe(name);
       expect(parseSampleNode().protocol).toBe(name);
     });
 
-    test('the ledger has backup code for at least its required non-database components', () => {
+    test('a ledger adapter can back up each required component that is not a database', () => {
       const roles = Object.entries(protocol.roles).filter(([, { kind }]) => kind !== 'database');
       const fetched = (ledger.fetched?.(parseSampleNode()) ?? []).map(({ component }) => component);
       expect(roles.map(([role]) => role)).toEqual(expect.arrayContaining(fetched));
@@ -22,13 +22,13 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       );
     });
 
-    test('each component’s source has a description for users and receipts', () => {
+    test('a ledger adapter describes where and how it fetches each non-database component', () => {
       for (const { source, call } of ledger.fetched?.(parseSampleNode()) ?? []) {
         for (const text of [source.kind, source.at, call]) expect(text).not.toBe('');
       }
     });
 
-    test('a Lambda finds the backup function for each of its components', () => {
+    test('a ledger adapter has a Lambda backup function for each component that it fetches on AWS', () => {
       const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
       for (const { component, onAws } of ledger.fetched?.({ ...parseSampleNode(), vpc }) ?? []) {
         if (!('fetched' in onAws)) continue;
@@ -37,7 +37,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       }
     });
 
-    test('the ledger’s checks have unique names', () => {
+    test('a ledger adapter’s checks have unique names', () => {
       const ids = (ledger.checks ?? []).map(({ id }) => id);
       expect(new Set(ids).size).toBe(ids.length);
     });

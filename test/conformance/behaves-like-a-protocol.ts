@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('a protocol’s order, invariants and identities use only declared roles', () => {
+    test('a ledger protocol’s backup order and rules mention only component roles that it declares', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -26,7 +26,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const role of named) expect(declared).toContain(role);
     });
 
-    test('a protocol’s backup order has no cycle, and puts each reader before its source', () => {
+    test('a ledger protocol’s backup order has no cycle, and puts each database before the one it reads from', () => {
       const plan = sortIntoWaves(
         declared.map((role) => ({ component: role, role })),
         protocol,
@@ -50,7 +50,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(loses.length * after.length).toBeGreaterThan(0);
     });
 
-    test('reading ledger positions from any database response never throws, and never gives a wrong number', () => {
+    test('parsing ledger offsets from any database response never throws, and never gives a wrong number', () => {
       fc.assert(
         fc.property(fc.constantFrom(...declared), createFactsArbitrary(protocol), (role, facts) => {
           const reading = protocol.positions.read(role, facts);
@@ -77,14 +77,14 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       for (const { counter } of sides) expect(has).toContain(counter);
     });
 
-    test.each(sampled)('a good %s database is not mistaken for another role', (role, facts) => {
+    test.each(sampled)('a valid %s database is not mistaken for another kind of component', (role, facts) => {
       for (const other of declared.filter((each) => each !== role)) {
         expect(protocol.positions.read(other, facts).status).not.toBe('known');
       }
     });
 
     test.each(sampled)(
-      'a changed %s schema gives the same ledger positions or unknown, never wrong ones',
+      'a changed %s schema gives the same ledger offsets or unknown, never wrong ones',
       (role, facts) => {
         const before = protocol.positions.read(role, facts);
         for (const altered of listAlteredFacts(protocol, facts)) {

@@ -62,12 +62,12 @@ export function behavesLikeAVault(name: string, make: () => Promise<VaultUnderTe
 }
 
 function testWriteOnce(the: () => Vault): void {
-  test('a small body is stored completely under a free key', async () => {
+  test('the vault stores a small object completely under an unused key', async () => {
     expect(await the().putOnce('put/free', toBytes('one'))).toBe(true);
     expect(await the().get('put/free')).toEqual(Buffer.from('one'));
   });
 
-  test('a second put of a key resolves to false and changes nothing, even with the same bytes', async () => {
+  test('a second write to a vault key returns false and changes nothing, even with the same bytes', async () => {
     expect(await the().putOnce('put/twice', toBytes('one'))).toBe(true);
     expect(await the().putOnce('put/twice', toBytes('two'))).toBe(false);
     expect(await the().putOnce('put/twice', toBytes('one'))).toBe(false);
@@ -99,7 +99,7 @@ function testWriteOnce(the: () => Vault): void {
     expect(await the().get('stream/gaps')).toEqual(Buffer.from('ab'));
   });
 
-  test('the source of a stream may reuse its buffer for the next chunk', async () => {
+  test('a stream written to the vault may reuse its buffer for the next chunk', async () => {
     const buffer = Buffer.alloc(5);
     async function* streamReusedBuffer(): AsyncGenerator<Uint8Array> {
       for (const word of ['first', 'after']) yield buffer.fill(word);
@@ -136,7 +136,7 @@ async function* streamList(list: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 
 function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
   test.each([0, 100, 12_000_000])(
-    'a source that throws after %i bytes stores nothing, and its error is passed on',
+    'a stream that throws after %i bytes stores nothing, and its error is passed on',
     async (size) => {
       const reason = new Error('the dump was cut');
       async function* streamThenFail(): AsyncGenerator<Uint8Array> {
@@ -164,7 +164,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(await collectKeys(the().list(key))).toEqual([]);
   });
 
-  test('an already aborted write reads nothing from its source', async () => {
+  test('an already aborted write to the vault reads nothing from its stream', async () => {
     const signal = AbortSignal.abort(new Error('too late'));
     let asked = false;
     async function* source(): AsyncGenerator<Uint8Array> {
@@ -201,7 +201,7 @@ function testReads(the: () => Vault): void {
     }
   });
 
-  test('a read rejects when iteration starts, not when it is created', async () => {
+  test('a failing vault read rejects when iteration starts, not when the iterator is created', async () => {
     const iterator = the().read('absent/later')[Symbol.asyncIterator]();
     await expect(iterator.next()).rejects.toBeInstanceOf(NoSuchKey);
   });
@@ -231,7 +231,7 @@ function testReads(the: () => Vault): void {
     await expect(collectBytes(the().read('range/none', { start, end }))).rejects.toBeInstanceOf(RangeError);
   });
 
-  test('a range of a missing object is NoSuchKey, and of an empty one is empty', async () => {
+  test('a range read gives NoSuchKey for a missing object, and no bytes for an empty one', async () => {
     await the().putOnce('range/empty', new Uint8Array());
     expect(await collectBytes(the().read('range/empty', { start: 0, end: 5 }))).toHaveLength(0);
     await expect(collectBytes(the().read('range/absent', { start: 0, end: 5 }))).rejects.toBeInstanceOf(NoSuchKey);
@@ -262,7 +262,7 @@ function testReads(the: () => Vault): void {
     }
   });
 
-  test('get returns at most its limit, by default 4 MiB', async () => {
+  test('the vault’s `get` returns no more than its size limit, by default 4 MiB', async () => {
     await the().writeOnce('limit/4', streamChunks(generateNoise(4 * MEGABYTE)));
     await the().writeOnce('limit/more', streamChunks(generateNoise(4 * MEGABYTE + 1)));
     expect(await the().get('limit/4')).toHaveLength(4 * MEGABYTE);
@@ -271,7 +271,7 @@ function testReads(the: () => Vault): void {
     await expect(the().get('limit/4', 10)).rejects.toBeInstanceOf(ObjectTooLarge);
   });
 
-  test('stat gives key, size in bytes, and when it was written', async () => {
+  test('the vault’s `stat` returns an object’s key, size in bytes and write time', async () => {
     await the().putOnce('stat/x', toBytes('12345'));
     const found = await the().stat('stat/x');
     expect(found).toMatchObject({ key: 'stat/x', size: 5 });
@@ -310,7 +310,7 @@ function testListing(the: () => Vault): void {
     expect(await collectKeys(the().list('prefix/nothing/here/'))).toEqual([]);
   });
 
-  test('each listed object has its size, and stat says the same', async () => {
+  test('a vault listing gives each object’s size, and `stat` agrees', async () => {
     await the().putOnce('sizes/x', toBytes('123'));
     const [listed] = await collectItems(the().list('sizes/'));
     expect(listed).toEqual(await the().stat('sizes/x'));

@@ -64,7 +64,7 @@ describe('reading a restore test’s RDS instance', () => {
     expect(second.password).toHaveLength(32);
   });
 
-  test('an unreadable RDS test instance is reported with the reason, and not retried', async () => {
+  test('a restore test reports why its RDS instance is unreadable, and does not retry', async () => {
     lambda.on(InvokeCommand).resolves(answer({ errorType: 'DatabaseNotReadable', errorMessage: 'permission denied' }));
     await expect(read()).rejects.toMatchObject({
       name: 'CopyUnreadable',
@@ -82,7 +82,7 @@ describe('reading a restore test’s RDS instance', () => {
   // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
   const refusal = (name: string) => Object.assign(new Error('The function is not ready'), { name });
 
-  test('a restore test’s RDS instance is read even if the reader Lambda is inactive and needs minutes to start', async () => {
+  test('a restore test waits minutes for the inactive Lambda that queries its RDS instance', async () => {
     let calls = 0;
     lambda.on(InvokeCommand).callsFake(() => {
       calls += 1;
@@ -92,7 +92,7 @@ describe('reading a restore test’s RDS instance', () => {
     expect(await read()).toEqual({});
   });
 
-  test('a restore test on RDS fails with a reason if the reader Lambda never starts', async () => {
+  test('a restore test fails with a reason if the Lambda that queries RDS never starts', async () => {
     lambda.on(InvokeCommand).rejects(refusal('ResourceConflictException'));
     await expect(read()).rejects.toMatchObject({
       name: 'CopyUnreadable',
@@ -100,14 +100,14 @@ describe('reading a restore test’s RDS instance', () => {
     });
   });
 
-  test('a restore test’s RDS instance is not read again if the reader Lambda may already have run', async () => {
+  test('a restore test does not invoke its database-querying Lambda again after a timeout', async () => {
     lambda.on(InvokeCommand).rejects(refusal('TimeoutError'));
     await expect(read()).rejects.toMatchObject({ name: 'CopyUnreadable' });
     expect(questions()).toHaveLength(1);
   });
 
   test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])(
-    'the restore test’s copy of %s has a name that is valid for a Multi-AZ cluster',
+    'a restore test’s temporary database for %s gets a valid Multi-AZ cluster name',
     (name) => {
       const { beside } = buildIsolatedRestoreTarget(
         { ...target.snapshot, component: ComponentName.parse(name) },

@@ -28,14 +28,14 @@ const allowing = (hole: (request: S3Request) => boolean) => {
 };
 
 describe('the check of a member’s bucket', () => {
-  test('a member’s bucket passes the check if we can only add objects, and gets a timestamped test object', async () => {
+  test('a write-only consortium member’s bucket passes the check, and receives a timestamped test object', async () => {
     expect(await check()).toEqual([]);
     expect(String(fixture.held(CANARY))).toContain(NOW.toISOString());
     expect([...fixture.fake.memory.objects.keys()]).toEqual([CANARY, ...FIRST].map((key) => PREFIX + key));
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('a bucket with default Object Lock passes the check, unless its objects can be overwritten', async () => {
+  test('a member’s bucket with default Object Lock passes the check, unless objects can be overwritten', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await check()).toEqual([]);
     fixture.fake.memory.allows = () => true;
@@ -63,7 +63,7 @@ describe('the check of a member’s bucket', () => {
     expect([...fixture.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('the bucket check copies from the vault like a delivery, and reports a bucket that refuses it', async () => {
+  test('the check of a member’s bucket tries a server-side copy, and reports a refusal', async () => {
     const copying = { source: fixture.source };
     expect(await check(copying)).toEqual([]);
     expect(fixture.seen('CompleteMultipartUpload')).toEqual([]);
@@ -77,7 +77,7 @@ describe('the check of a member’s bucket', () => {
     expect(await check(copying)).toEqual([]);
   });
 
-  test('the bucket check reports all problems at once', async () => {
+  test('the check of a consortium member’s bucket reports all problems at once', async () => {
     fixture.fake.memory.allows = () => true;
     expect(await names()).toEqual(['OVERWRITABLE', 'DELETABLE', 'WIDE_OPEN']);
     // Aborted, where we may.
@@ -97,7 +97,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('the bucket check counts only HTTP 403 as a refusal', async () => {
+  test('the bucket permission check counts only HTTP 403 as access denied', async () => {
     fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
@@ -132,7 +132,7 @@ describe('the check of a member’s bucket', () => {
     expect(fixture.fake.log).toEqual([]);
   });
 
-  test('the bucket check accepts a server that reports no encryption only if the operator allows it', async () => {
+  test('a bucket that reports no encryption passes the check only if the operator allows it', async () => {
     fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
     fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
@@ -148,7 +148,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('the bucket check does not blame the member if our own credentials are refused', async () => {
+  test('the bucket check does not blame the bucket’s owner if our own credentials are refused', async () => {
     fixture.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
     await expect(check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });
@@ -177,7 +177,7 @@ describe('a host name that does not resolve, as for a wrong Region', () => {
     return { client, region: 'eu-nowhere-9' };
   };
 
-  test('a host name that does not resolve is reported with a fix if the bucket was never reached', async () => {
+  test('an unresolvable host name is reported with a fix if the bucket was never reached', async () => {
     expect(await check(unresolved('ENOTFOUND'))).toMatchObject([
       {
         name: 'NOT_REACHED',
@@ -187,7 +187,7 @@ describe('a host name that does not resolve, as for a wrong Region', () => {
     ]);
   });
 
-  test('a host name that does not resolve is a temporary error if it resolved before, or DNS is down', async () => {
+  test('an unresolvable bucket host is a temporary error if it resolved before, or DNS is down', async () => {
     const away = { name: 'MemberUnavailable' };
     await expect(check({ ...unresolved('ENOTFOUND'), wasSound: true })).rejects.toMatchObject(away);
     await expect(check(unresolved('EAI_AGAIN'))).rejects.toMatchObject(away);

@@ -267,7 +267,7 @@ if (binary === undefined) {
     });
     afterAll(() => s3?.[Symbol.asyncDispose]());
 
-    test(`every member gets every file and a hijacked bucket gets none, in ${seeds.length} seeded runs`, async () => {
+    test(`in ${seeds.length} seeded runs, members’ buckets get every file, and a hijacked one none`, async () => {
       const history = await historyOf([[4], [2], [2]], 4);
       for (const seed of seeds) {
         await wholeRun(s3, history, `run-${seed}`, createSeededRandom(seed)).catch((cause: unknown) => {
@@ -278,7 +278,7 @@ if (binary === undefined) {
       if (seeds.length > 1) expect([...s3.line.met.keys()].sort()).toEqual([...PROXY_FAULTS].sort());
     }, 1_200_000);
 
-    test('500 files are delivered to the buckets of ten members', async () => {
+    test('500 files are uploaded to the buckets of ten consortium members', async () => {
       const history = await historyOf([[100, 100], [100, 100], [100]], 1);
       const files = history.stages.flat().filter(([key]) => key.endsWith('.rlp'));
       expect(files).toHaveLength(500);

@@ -65,7 +65,7 @@ describe('the session of a delivery', () => {
   test.each([
     ['s3:PutObject', bucket('ledgerhold/acme/bank-a/chain/x')],
     ['s3:AbortMultipartUpload', bucket('ledgerhold/acme/bank-a/chain/x')],
-  ])('a delivery’s AWS session may %s under the member’s prefix', async (action, resource) => {
+  ])('the AWS session for uploads to a consortium member may %s under its prefix', async (action, resource) => {
     expect(await allows(session, action, resource)).toBe(true);
   });
 
@@ -81,15 +81,15 @@ describe('the session of a delivery', () => {
     ['s3:PutObject', OUTSIDE],
     ['s3:PutObjectAcl', bucket('ledgerhold/acme/bank-a/chain/x')],
     ['s3:BypassGovernanceRetention', bucket('ledgerhold/acme/bank-a/chain/x')],
-  ])('a delivery’s AWS session may not %s %s', async (action, resource) => {
+  ])('the AWS session for uploads to a consortium member may not %s %s', async (action, resource) => {
     expect(await allows(session, action, resource)).toBe(false);
   });
 
-  test('a delivery’s AWS session cannot write to a bucket that another account owns', async () => {
+  test('the AWS session for uploads to a consortium member cannot write to another account’s bucket', async () => {
     expect(await allows(session, 's3:PutObject', bucket('ledgerhold/acme/bank-a/x'), {}, '666666666666')).toBe(false);
   });
 
-  test('a delivery’s AWS session reads only the vault files that members may see', async () => {
+  test('the AWS session for uploads to a consortium member reads only backup files meant for members', async () => {
     const reads = (key: string) => allows(session, 's3:GetObject', vault(key), {}, US);
     for (const key of ['chain/consortium/x', 'keys/abc.pem', 'format.json']) expect(await reads(key)).toBe(true);
     for (const key of ['sets/v/x', 'members/bank-b/1.json', 'deliveries/x', 'leases/x', 'format.json2']) {
@@ -100,7 +100,7 @@ describe('the session of a delivery', () => {
     );
   });
 
-  test('a delivery’s AWS session may list the vault, because S3 otherwise hides that an object is missing', async () => {
+  test('the upload session may list the vault, since S3 otherwise hides that an object is missing', async () => {
     expect(await allows(session, 's3:ListBucket', 'arn:aws:s3:::vault', {}, US)).toBe(true);
     expect(
       await allows(
@@ -113,7 +113,7 @@ describe('the session of a delivery', () => {
     ).toBe(false);
   });
 
-  test('a delivery’s AWS session may use the member’s key and decrypt with the vault’s key, only through S3', async () => {
+  test('the upload session may use the recipient’s and the vault’s KMS keys only through S3', async () => {
     const through = (region: string) => ({ 'kms:ViaService': `s3.${region}.amazonaws.com` });
     expect(await allows(session, 'kms:GenerateDataKey', KEY, through('eu-central-1'))).toBe(true);
     expect(await allows(session, 'kms:Decrypt', KEY, through('eu-central-1'))).toBe(true);
@@ -123,7 +123,7 @@ describe('the session of a delivery', () => {
     expect(await allows(session, 'kms:Sign', KEY, through('eu-central-1'))).toBe(false);
   });
 
-  test('a delivery’s AWS session can use keys in China, where the domain differs', async () => {
+  test('the upload session can use KMS keys in AWS China, where the domain differs', async () => {
     const china = { ...session, region: 'cn-north-1' };
     for (const domain of ['amazonaws.com', 'amazonaws.com.cn']) {
       const through = { 'kms:ViaService': `s3.cn-north-1.${domain}` };
@@ -131,14 +131,14 @@ describe('the session of a delivery', () => {
     }
   });
 
-  test('a bucket check’s AWS session may try forbidden actions only on test objects', async () => {
+  test('the AWS session that checks a bucket may try forbidden actions only on test objects', async () => {
     expect(await allows(checking, 's3:DeleteObject', CANARY)).toBe(true);
     expect(await allows(checking, 's3:PutObject', OUTSIDE)).toBe(true);
     expect(await allows(checking, 's3:DeleteObject', bucket('ledgerhold/acme/bank-a/chain/x'))).toBe(false);
     expect(await allows(checking, 's3:PutObject', bucket('ledgerhold/acme/bank-b/x'))).toBe(false);
   });
 
-  test('a session that re-reads a member’s files may only read under its prefix and add test objects', async () => {
+  test('the AWS session that audits a member’s bucket may only read its prefix and add test objects', async () => {
     const reading: DeliverySession = { ...session, purpose: 'read', source: undefined as never };
     expect(await allows(reading, 's3:GetObject', bucket('ledgerhold/acme/bank-a/chain/x'))).toBe(true);
     expect(await allows(reading, 's3:PutObject', CANARY)).toBe(true);
@@ -154,7 +154,7 @@ describe('the session of a delivery', () => {
     expect(await allows(checking, 's3:GetObject', CANARY)).toBe(false);
   });
 
-  test('a delivery’s session policy fits the STS size limit with the longest names', async () => {
+  test('the session policy for uploads fits the STS size limit with the longest names', async () => {
     const long = {
       ...checking,
       bucket: 'b'.repeat(63),
@@ -174,7 +174,7 @@ describe('the client of a delivery', () => {
   afterEach(() => void sts.reset());
   const real = new STSClient({ region: 'eu-central-1' });
 
-  test('the delivery client assumes the role with the session policy, under the member’s name, for an hour', async () => {
+  test('uploads to a consortium member assume a role for an hour, with its name and a session policy', async () => {
     const Expiration = new Date('2026-11-24T13:00:00Z');
     sts.on(AssumeRoleCommand).resolves(given(Expiration));
     expect(await createSessionCredentials(real, session)()).toMatchObject({
@@ -186,7 +186,7 @@ describe('the client of a delivery', () => {
     expect(JSON.parse(String(Policy))).toEqual(buildSessionPolicy(session));
   });
 
-  test('the delivery client renews its credentials shortly before they expire, and not earlier', async () => {
+  test('the S3 upload client renews its credentials shortly before they expire, and not earlier', async () => {
     sts.on(AssumeRoleCommand).resolvesOnce(given(new Date(Date.now() + 60_000)));
     sts.on(AssumeRoleCommand).resolves(given(new Date(Date.now() + 3_600_000)));
     const { credentials } = createDeliveryClient(real, session).config;
@@ -196,7 +196,7 @@ describe('the client of a delivery', () => {
   });
 
   test.each(['AccessDenied', 'ThrottlingException'])(
-    'the delivery client does not blame the member if the role is unavailable (%s)',
+    'a consortium member is not blamed if our upload role is unavailable (%s)',
     async (name) => {
       sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name }));
       const refused = { name: 'DeliveryRoleUnusable', message: expect.stringContaining(session.roleArn) };

@@ -99,7 +99,7 @@ if (binary === undefined) {
     });
     afterAll(() => fixture.stop());
 
-    test('a chain is delivered to three members, by copy and by upload, and each verifies it with its own permissions', async () => {
+    test('three consortium members receive a chain’s backup, and each can verify its copy', async () => {
       const { vault } = fixture;
       const registry = { vault, clock: { now: () => new Date() }, network, by: 'a test' };
       for (const member of NAMES) {
@@ -130,7 +130,7 @@ if (binary === undefined) {
       expect((await deliverOrThrow(ports, members)).map(({ objects }) => objects)).toEqual([0, 0, 0]);
     });
 
-    test('the delivery role cannot read, list or delete in a member’s bucket', async () => {
+    test('our upload role cannot read, list or delete in a consortium member’s bucket', async () => {
       for (const [Bucket, name] of NAMES.map((each) => [each, each] as const)) {
         const Key = `${prefixOf(name)}mine`;
         await fixture.members[name].client.send(new PutObjectCommand({ Bucket, Key, Body: 'mine' }));
@@ -151,7 +151,7 @@ if (binary === undefined) {
       }
     });
 
-    test('the delivery role cannot write outside its prefix', async () => {
+    test('our upload role cannot write outside its prefix in a consortium member’s bucket', async () => {
       await allDenied(
         fixture.ours,
         [
@@ -164,7 +164,7 @@ if (binary === undefined) {
       );
     });
 
-    test('a member can neither read another’s bucket nor our vault, nor add there', async () => {
+    test('a consortium member cannot read or write another member’s bucket or our vault', async () => {
       for (const [Bucket, prefix] of [...NAMES.map((name) => [name, prefixOf(name)]), ['vault', 'acme/']] as const) {
         for (const other of NAMES.filter((name) => name !== Bucket)) {
           await allDenied(fixture.members[other].client, [
@@ -177,7 +177,7 @@ if (binary === undefined) {
       }
     });
 
-    test('nothing is written to a bucket whose owner differs from the registration', async () => {
+    test('nothing is written to a bucket that the registered AWS account does not own', async () => {
       const bytes = Buffer.from('x');
       const item = { key: 'stray', size: 1, sha256: sha256(bytes), kind: 'file' as const };
       await fixture.vault.putOnce(item.key, bytes);
@@ -212,7 +212,7 @@ if (binary === undefined) {
       expect(await fixture.share('bank-a').get('forged')).toBeUndefined();
     });
 
-    test('a member’s copy is re-read within a week, and changed or missing objects are found', async () => {
+    test('a weekly re-read of a consortium member’s bucket finds changed or missing files', async () => {
       const { vault } = fixture;
       const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-readable';

@@ -22,7 +22,7 @@ const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
 const inParts = () => createS3Destination({ ...fixture.options, partsFrom: 5 }, fixture.clock);
 
 describe('a response that is lost after the object was created', () => {
-  test('if the response to a single-part upload is lost, the object is only known to exist', async () => {
+  test('an upload whose response was lost reports the object as existing, not as written by us', async () => {
     fixture.fake.plan('PutObject', 'drop after');
     expect(await put(fixture.streaming)).toEqual({ outcome: 'there' });
     expect(fixture.held(KEY)).toEqual(body);
@@ -38,14 +38,14 @@ describe('a response that is lost after the object was created', () => {
     expect(await send()).toEqual({ outcome: 'written', encryption: 'AES256' });
   });
 
-  test('after a lost response, a small object that was written as a claim is also recognized as ours', async () => {
+  test('a small object sent as a multipart upload is recognized as ours after a lost response', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     const claim: Deliverable = { ...item, asClaim: true };
     expect(await fixture.streaming.put(claim, bytes, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
   });
 
-  test('after a lost response, an existing object counts as someone else’s if our multipart upload is still open', async () => {
+  test('after a lost response, an object counts as someone else’s if our multipart upload is still open', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop');
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'CompleteMultipartUpload') fixture.lay(PREFIX + KEY, Buffer.from('theirs'));
@@ -55,7 +55,7 @@ describe('a response that is lost after the object was created', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('an object whose response was lost is told apart from one that existed before the first try', async () => {
+  test('an upload whose response was lost is told apart from an object that already existed', async () => {
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', { status: 404, code: 'NoSuchUpload' });
     expect(await put(inParts())).toEqual({ outcome: 'there' });
@@ -68,7 +68,7 @@ describe('a response that is lost after the object was created', () => {
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('an upload that S3 no longer knows is left to the next delivery', async () => {
+  test('if S3 has forgotten a multipart upload, the write fails and the next finds the object', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     await expect(put(inParts())).rejects.toBeInstanceOf(MemberUnavailable);
     expect(await put(inParts())).toEqual({ outcome: 'there' });

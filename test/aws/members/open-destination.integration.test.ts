@@ -27,7 +27,7 @@ afterEach(async () => {
 const bucket = { kind: 'bucket', bucket: 'bank-a', region: 'eu-central-1', account: OWNER } as const;
 const names = { network: 'acme', member: 'bank-a' };
 
-test('a member’s bucket is opened as registered, and receives the vault’s bytes', async () => {
+test('a consortium member’s bucket is opened with its registered settings, and receives the backup files', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   // Never asked: a role of AWS is none of another server.
   const roleArn = 'arn:aws:iam::999999999999:role/ledgerhold-acme-delivery';

@@ -25,26 +25,26 @@ const read = async (key = 'chain/x') => {
 const mayRead = () => fixture.streaming.mayRead?.(never);
 const errorOf = (work: Promise<unknown> | undefined) => Promise.resolve(work).catch((error: unknown) => error);
 
-test('when S3 denies a read, our read permission decides whether the object is missing or forbidden', async () => {
+test('a denied S3 read returns nothing; a permission probe tells missing from forbidden', async () => {
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([bytes, undefined, true]);
   fixture.fake.memory.allows = isAllowedAddOnly;
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
 });
 
-test('read permission is probed with a test object, and the probe can be repeated at once', async () => {
+test('read permission on a bucket is probed with a test object, repeatably', async () => {
   expect([await mayRead(), await mayRead()]).toEqual([true, true]);
   expect(new Set(fixture.fake.log.map(({ key }) => key.startsWith(`${PREFIX}canary/`)))).toEqual(new Set([true]));
   expect(new Set(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).size).toBe(1);
 });
 
-test('a test object with unexpected content is not accepted as ours', async () => {
+test('a bucket’s permission test object is not accepted as ours if its content differs', async () => {
   await mayRead();
   const [key = ''] = fixture.fake.log.map((request) => request.key);
   fixture.lay(key, Buffer.from('other words'));
   expect(await mayRead()).toBe(false);
 });
 
-test('reading a member’s bucket retries server errors, and does not take a broken connection for a missing object', async () => {
+test('a bucket read retries server errors, and never takes a broken connection for a missing file', async () => {
   fixture.fake.plan('GetObject', { status: 503, code: 'SlowDown' }, 2);
   expect(await read()).toEqual(bytes);
   fixture.fake.plan('GetObject', 'cut');
@@ -53,7 +53,7 @@ test('reading a member’s bucket retries server errors, and does not take a bro
   expect(await errorOf(read())).toBeInstanceOf(MemberUnavailable);
 });
 
-test('a missing bucket, or another owner’s, is an error and not just unreadable', async () => {
+test('reading a missing or wrongly owned bucket is an error, not just a lack of permission', async () => {
   const other = createS3Destination({ ...fixture.options, account: '222222222222' }, fixture.clock);
   const error = await errorOf(other.mayRead?.(never));
   expect(error).toBeInstanceOf(MemberRefused);

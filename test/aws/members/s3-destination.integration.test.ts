@@ -84,7 +84,7 @@ async function refusalOf(work: Promise<unknown>): Promise<MemberRefused> {
 }
 
 describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
-  test('a write reports how the object was stored, and sends only owner, condition and encryption headers', async () => {
+  test('an S3 write sends no ACL, tags or metadata, and reports how the object was stored', async () => {
     const { fake } = fixture;
     const stored = await send();
     expect(stored).toEqual({
@@ -104,7 +104,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(begun.map(({ headers }) => headers['x-amz-server-side-encryption'])).toEqual(['AES256']);
   });
 
-  test('a member’s KMS key is requested and confirmed by its full ARN', async () => {
+  test('a consortium member’s KMS key is requested and confirmed by its full ARN', async () => {
     const kmsKey = MEMBERS_KEY;
     const options = { ...fixture.options, kmsKey };
     fixture.streaming = createS3Destination(options, fixture.clock);
@@ -113,7 +113,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(await send()).toMatchObject({ outcome: 'written', encryption: MEMBERS_KEY });
   });
 
-  test('delivery can write to a bucket with default Object Lock', async () => {
+  test('uploads to a consortium member’s bucket work with default Object Lock', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await send()).toMatchObject({ outcome: 'written' });
   });
@@ -159,7 +159,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     [400, 'IllegalLocationConstraintException', 'ANOTHER_REGION', 'Region'],
     [400, 'KMS.DisabledException', 'KEY_UNUSABLE', 'Enable the key'],
     [400, 'InvalidRequest', 'REFUSED', 'members policy'],
-  ])('a response of %i %s fails at once as %s, with a remedy for the member', async (status, code, name, says) => {
+  ])('an upload answered with %i %s fails at once as %s, with a remedy', async (status, code, name, says) => {
     fixture.fake.plan(commit, { status, code });
     const { fault } = await refusalOf(send());
     expect(fault).toMatchObject({ name, remedy: expect.stringContaining(says) });
@@ -180,7 +180,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 
   test.each(['ExpiredToken', 'InvalidAccessKeyId', 'RequestTimeTooSkewed'])(
-    'a failure of our own %s is not blamed on the member',
+    'a failure of our own %s is not blamed on the receiving consortium member',
     async (code) => {
       fixture.fake.plan(commit, { status: 403, code });
       await expect(send()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
@@ -223,7 +223,7 @@ describe('uploading a file to a member’s bucket', () => {
     });
   });
 
-  test('an upload is signed with the manifest’s digest, and streamed', async () => {
+  test('an upload is streamed, and its request is signed with the SHA-256 from the manifest', async () => {
     await put(fixture.streaming);
     const [{ headers } = { headers: {} }] = fixture.seen('PutObject');
     expect(headers).toMatchObject({ 'x-amz-content-sha256': sha256(body), 'content-length': String(body.length) });
@@ -231,7 +231,7 @@ describe('uploading a file to a member’s bucket', () => {
   });
 
   test.each(['a body', 'a body in parts'])(
-    '%s of bytes that differ from the manifest creates no object, and is not blamed on the member',
+    '%s of bytes that differ from the manifest creates no object, and counts as our fault',
     async (way) => {
       const wrong = { ...item, sha256: sha256(Buffer.from('other')) };
       await expect(put(way === 'a body' ? fixture.streaming : inParts(), wrong)).rejects.toBeInstanceOf(HistoryDamaged);
@@ -244,7 +244,7 @@ describe('uploading a file to a member’s bucket', () => {
     },
   );
 
-  test('an endless stream is cut off at the size in the manifest', async () => {
+  test('uploading an endless stream stops at the file size that the manifest lists', async () => {
     async function* endless(): AsyncGenerator<Uint8Array> {
       for (let n = 0; n < 1_000_000; n += 1) yield body;
       throw new Error('was taken to its end');
@@ -328,7 +328,7 @@ describe('copying a file to a member’s bucket', () => {
     expect(String(fixture.held(large.key))).toMatch(/^\[bytes=0-536870911\].*\[bytes=4831838208-5368709119\]$/);
   });
 
-  test('a copy that lost a race starts again, as S3 requires', async () => {
+  test('a server-side copy starts again after a write conflict, as S3 requires', async () => {
     fixture.fake.plan('CompleteMultipartUpload', race);
     expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
     const made = ['CreateMultipartUpload', 'UploadPartCopy', 'CompleteMultipartUpload'];
@@ -339,7 +339,7 @@ describe('copying a file to a member’s bucket', () => {
     ]);
   });
 
-  test('a copy survives a broken connection at every part, and is aborted if a part is refused', async () => {
+  test('a multipart copy survives a broken connection at every part, and aborts if one is refused', async () => {
     layLarge();
     fixture.fake.plan('UploadPartCopy', 'drop', 10);
     expect(await put(fixture.copying, large)).toMatchObject({ outcome: 'written' });
@@ -350,7 +350,7 @@ describe('copying a file to a member’s bucket', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('a copy that exceeds its time limit is aborted, so that its parts cost nothing', async () => {
+  test('a multipart copy is aborted at its time limit, so that its parts cost nothing', async () => {
     layLarge();
     const within = (milliseconds: number) =>
       createS3Destination({ ...fixture.options, source: fixture.source, copyWithin: milliseconds }, fixture.clock);
@@ -371,7 +371,7 @@ describe('copying a file to a member’s bucket', () => {
     ['not to be seen', () => hide(), VaultUnavailable],
     ['another’s', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
     ['away', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
-  ])('an object that is %s in the vault is not blamed on the member', async (_, harm, error) => {
+  ])('an object that is %s in our vault is not blamed on the receiving consortium member', async (_, harm, error) => {
     harm();
     await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
     expect(fixture.fake.log.filter(({ key }) => key.startsWith(PREFIX))).toEqual([]);
@@ -380,7 +380,7 @@ describe('copying a file to a member’s bucket', () => {
   test.each<[string, () => void]>([
     ['is removed', () => void fixture.fake.memory.objects.delete(SOURCE + KEY)],
     ['becomes another', () => fixture.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
-  ])('an object that %s between the check and the copy is not blamed on the member', async (_, harm) => {
+  ])('a source object that %s just before it is copied is not blamed on the recipient', async (_, harm) => {
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') harm();
     };
@@ -395,7 +395,7 @@ test('a missing KMS permission is reported as one, though S3 only says AccessDen
   expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');
 });
 
-test('missing credentials are not retried, and not blamed on the member', async () => {
+test('an upload without AWS credentials is not retried, and not blamed on the recipient', async () => {
   const none = async () => Promise.reject(Object.assign(new Error('none'), { name: 'CredentialsProviderError' }));
   const client = createMemberS3Client({ region: 'eu-central-1', endpoint: fixture.fake.endpoint, credentials: none });
   const destination = createS3Destination({ ...fixture.options, client }, fixture.clock);
@@ -404,13 +404,13 @@ test('missing credentials are not retried, and not blamed on the member', async 
   client.destroy();
 });
 
-test('an unreadable success response is treated as a lost response', async () => {
+test('an unreadable success response from S3 is treated as a lost response', async () => {
   fixture.fake.plan('CompleteMultipartUpload', { status: 200, code: '<<<&' });
   expect(await put(fixture.copying)).toMatchObject({ outcome: 'written' });
 });
 
 describe('the policy of the member', () => {
-  test('delivery fails if a permission is revoked midway, and delivered files stay', async () => {
+  test('uploads fail if a bucket permission is revoked midway, and files already uploaded stay', async () => {
     await put(fixture.streaming);
     fixture.fake.memory.allows = () => false;
     expect((await refusalOf(put(fixture.streaming, { ...item, key: 'chain/consortium/next' }))).fault.name).toBe(
@@ -419,7 +419,7 @@ describe('the policy of the member', () => {
     expect(fixture.held(KEY)).toEqual(body);
   });
 
-  test('delivery never tries to read, list or delete in a member’s bucket', async () => {
+  test('uploading to a consortium member’s bucket never tries to read, list or delete there', async () => {
     const asked = new Set<string>();
     fixture.fake.memory.allows = (request) => {
       if (!isAllowedAddOnly(request)) asked.add(request.operation);

@@ -22,7 +22,7 @@ afterEach(async () => {
 });
 
 test.each([createS3Client, createMemberS3Client])(
-  'a client from %p opens a connection for each concurrent call',
+  'an S3 client from %p opens a connection for each concurrent call',
   async (clientOf) => {
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };

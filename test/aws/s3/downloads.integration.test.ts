@@ -12,7 +12,7 @@ describe('a download URL for a vault object', () => {
     account: '111111111111',
   });
 
-  test('a download URL covers one object for the given time, uses Signature Version 4, and names the bucket’s owner', async () => {
+  test('a presigned download URL is limited to one object, one bucket owner and the given time', async () => {
     const key = 'chain/consortium/2026-11-01T00:00:00Z-block-0-100000.rlp.gz';
     const { protocol, host, pathname, searchParams } = new URL(await downloads.createDownloadUrl(key, 900));
     expect({ protocol, host }).toEqual({ protocol: 'https:', host: 'acme-vault.s3.eu-central-1.amazonaws.com' });
@@ -28,7 +28,7 @@ describe('a download URL for a vault object', () => {
     });
   });
 
-  test('a download URL cannot point outside the network’s prefix', () => {
+  test('a presigned download URL cannot point outside the network’s S3 prefix', () => {
     expect(() => downloads.createDownloadUrl('../acme-2/chain/a.rlp', 900)).toThrow(InvalidKey);
   });
 });

@@ -75,7 +75,7 @@ async function refusalOf(work: Promise<unknown>): Promise<VaultUnavailable> {
 }
 
 describe('a write whose response is lost', () => {
-  test('a write whose response was lost succeeds if it took effect, though the retry finds the key taken', async () => {
+  test('an S3 write succeeds if its response was lost and the retry finds our own object', async () => {
     fake.plan('PutObject', 'drop after');
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
     expect(seen('PutObject')).toHaveLength(2);
@@ -91,7 +91,7 @@ describe('a write whose response is lost', () => {
     expect(seen('HeadObject')).toHaveLength(1);
   });
 
-  test('when all retries of a write fail, the stored object decides the outcome', async () => {
+  test('when all retries of an S3 write fail, reading the object back decides whether it succeeded', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('PutObject', 'drop', RETRIES - 1);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
@@ -137,7 +137,7 @@ describe('a server that is busy', () => {
     expect((await createS3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
   });
 
-  test('an S3 server that stays busy is unavailable, and nothing is stored', async () => {
+  test('a write to an S3 server that stays busy fails as unavailable, and stores nothing', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, RETRIES);
     expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('later');
     fake.plan('UploadPart', { status: 503, code: 'ServiceUnavailable' }, 3 * RETRIES);
@@ -154,7 +154,7 @@ describe('a server that is busy', () => {
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(false);
   });
 
-  test('a write conflict that never ends fails as unavailable', async () => {
+  test('an S3 write that keeps getting conflicts fails as unavailable', async () => {
     fake.plan('PutObject', { status: 409, code: 'ConditionalRequestConflict' }, 10);
     expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('another writer');
     expect(seen('PutObject')).toHaveLength(5);
@@ -257,7 +257,7 @@ describe('uploading a large object to S3', () => {
     expect(seen('CreateMultipartUpload')).toHaveLength(0);
   });
 
-  test('an upload abandoned by a dead writer is removed once it is old enough', async () => {
+  test('a multipart upload left by a crashed process is removed once it is old enough', async () => {
     fake.plan('CompleteMultipartUpload', 'drop', RETRIES);
     fake.plan('AbortMultipartUpload', { status: 403, code: 'AccessDenied' });
     await refusalOf(createS3Vault(options).writeOnce('big', large()));
@@ -294,7 +294,7 @@ describe('a request that S3 refuses', () => {
     expect((await refusalOf(createS3Vault({ ...options, client }).putOnce('x', hello))).remedy).toContain('slow down');
   });
 
-  test('a bucket with another owner fails every call', async () => {
+  test('every S3 call fails if the bucket belongs to an unexpected account', async () => {
     const foreign = { ...options, account: '222222222222' };
     const vault = createS3Vault(foreign);
     const listing = async () => {
@@ -335,7 +335,7 @@ describe('requests to S3', () => {
     expect(new Set(fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner']))).toEqual(new Set([OWNER]));
   });
 
-  test('a request that creates an object has its lock, encryption key and write condition', async () => {
+  test('each S3 request that creates an object sends Object Lock, KMS key and no-overwrite headers', async () => {
     const retainUntil = new Date('2030-01-01T00:00:00Z');
     const kmsKey = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     const lockFor = (key: string) =>

@@ -59,7 +59,7 @@ describe('a server-side copy of a large S3 object', () => {
       .toEqual([0, 0, 0, 0]);
   });
 
-  test('a server-side copy requires both buckets’ owners, an unchanged source and a free destination key', async () => {
+  test('a server-side copy requires the expected bucket owners, an unchanged source and an unused key', async () => {
     await large().copy('a/b+c', digest, never);
     for (const { headers } of seen('UploadPartCopy')) {
       expect(headers).toMatchObject({
@@ -175,7 +175,7 @@ describe('a copy of an object that is too large to be read', () => {
     expect([seen('GetObject'), fake.memory.uploads.size]).toEqual([[], 0]);
   });
 
-  test('a copy with a changed part is not completed, and the next call starts again', async () => {
+  test('a multipart copy is not completed if a part has changed, and the next call starts again', async () => {
     await interrupt();
     for (const { parts } of fake.memory.uploads.values()) parts.set(2, Buffer.alloc(PART));
     await expect(huge().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(VaultUnavailable);

@@ -23,7 +23,7 @@ async function digestOf(bytes: AsyncIterable<Uint8Array>): Promise<string> {
 
 const run = binary === undefined ? test.skip : test;
 
-run('versitygw copies from bucket to bucket in parts, once, and nothing that is not what was cited', async () => {
+run('a multipart copy on versitygw needs the expected SHA-256, and never overwrites', async () => {
   const server = await startVersitygw(binary ?? '');
   const client = createS3Client(server);
   try {

@@ -60,7 +60,7 @@ if (binary === undefined) {
       for (let chunk = 0; chunk < 120; chunk += 1) yield Buffer.alloc(100_000, chunk);
     }
 
-    test('each object gets the Object Lock of its class, whether small or large', async () => {
+    test('small and large S3 objects get the Object Lock retention configured for their path', async () => {
       const retainUntil = new Date(Date.now() + 3_600_000);
       const lockFor = (key: string) =>
         key.startsWith('manifests/') ? ({ mode: 'GOVERNANCE', retainUntil } as const) : undefined;

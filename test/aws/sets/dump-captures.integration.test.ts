@@ -81,7 +81,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
 };
 
 describe('starting a dump task', () => {
-  test('starting a dump twice runs only one ECS task, which gets only names as input', async () => {
+  test('starting a dump twice runs only one ECS task, whose input contains only names', async () => {
     const handles = [await captures().start(order), await captures().start(order)];
     expect(new Set(handles.map((each) => JSON.parse(each.slice(5)).task)).size).toBe(1);
     expect(ecs.tasks()).toHaveLength(1);
@@ -108,7 +108,7 @@ describe('starting a dump task', () => {
   });
 
   test.each(['RESOURCE:CPU', 'Capacity is unavailable at this time. Please try again later'])(
-    'starting a dump task waits for capacity when ECS says %s, and then fails with a named error',
+    'starting a dump task waits for capacity when ECS says %s, then fails with a named error',
     async (failure) => {
       ecs.plan('RunTask', { failure }, 2);
       await captures().start(order);
@@ -144,7 +144,7 @@ describe('starting a dump task', () => {
     expect(pauses).toEqual([]);
   });
 
-  test('a second dump task for one attempt is refused after a redeployment', async () => {
+  test('after a redeployment, a second ECS dump task for the same backup attempt is refused', async () => {
     await captures().start(order);
     const started = captures(`${place.taskDefinition}1`).start(order);
     await expect(started).rejects.toMatchObject({ message: expect.stringContaining('ConflictException') });
@@ -178,7 +178,7 @@ describe('waiting for a dump', () => {
     expect(await poll(given)).toMatchObject({ lookAgainSeconds: 150 });
   });
 
-  test('polling a dump task finishes from the result in the vault, even if ECS has forgotten the task', async () => {
+  test('polling finds a dump task’s result in the vault, even if ECS has forgotten the task', async () => {
     const given = await handle();
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await vault.putOnce(KEY, Buffer.from('dump'));
@@ -187,7 +187,7 @@ describe('waiting for a dump', () => {
     expect(await captures().finish(forgotten)).toEqual(captured());
   });
 
-  test('polling a dump task reports the failure of the task by its name, message and remedy', async () => {
+  test('polling a failed dump task reports its error name, message and remedy', async () => {
     const failure = { name: 'WrongPassword', message: 'db refuses backup', remedy: 'Correct the secret.' };
     await writeDumpResult(vault, of, { status: 'failed', ...failure });
     await expect(poll()).rejects.toMatchObject({
@@ -244,7 +244,7 @@ describe('waiting for a dump', () => {
 describe('finishing a dump task', () => {
   const finish = async () => captures().finish(await captures().start(order));
 
-  test('finishing a dump task fails if the result, or a file that it names, is missing', async () => {
+  test('collecting a dump task’s result fails if it, or a file that it lists, is missing', async () => {
     await expect(finish()).rejects.toThrow('left no result');
     await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await expect(finish()).rejects.toThrow('not in the vault');
@@ -252,12 +252,12 @@ describe('finishing a dump task', () => {
     await expect(finish()).rejects.toThrow('with 4 bytes');
   });
 
-  test('finishing a dump task refuses a result that names another task’s files', async () => {
+  test('a dump task’s result is refused if it lists another task’s files', async () => {
     await writeDumpResult(vault, of, { status: 'captured', captured: captured(`${order.prefix}validator-app.dump`) });
     await expect(finish()).rejects.toThrow('not its own');
   });
 
-  test('finishing a dump task refuses a result that was moved here from another attempt', async () => {
+  test('a dump task’s result is refused if it was moved from another backup attempt', async () => {
     const other = { ...of, fence: 2 } as typeof of;
     await writeDumpResult(vault, other, { status: 'captured', captured: captured() });
     const moved = await vault.get(getTaskResultKey(other, 'participant'));
@@ -265,7 +265,7 @@ describe('finishing a dump task', () => {
     await expect(finish()).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('finishing a dump task rejects a handle that no start call returned', async () => {
+  test('collecting a dump task’s result rejects a handle that belongs to no started task', async () => {
     const ends = combineCaptureTrackers({
       dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }),
     });

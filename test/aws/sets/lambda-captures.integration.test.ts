@@ -71,7 +71,7 @@ const captures = () => {
 };
 
 describe('backing up a component in a Lambda', () => {
-  test('a backup inside a Lambda finishes within the start step, and returns its result in the handle', async () => {
+  test('a backup that runs inside a Lambda is already finished when it is first polled', async () => {
     const handle = await captures().start(order('identities'));
     const later = combineCaptureTrackers(ends);
     expect(await later.poll(handle, 0)).toEqual({ ended: true, progress: { bytes: SENTINEL.length } });
@@ -83,7 +83,7 @@ describe('backing up a component in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('a backup inside a Lambda leaves no secret in the handle, and binds the stored file to its location', async () => {
+  test('a Lambda’s backup step returns no secret, and ties the file’s encryption to its node and time', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -95,7 +95,7 @@ describe('backing up a component in a Lambda', () => {
     });
   });
 
-  test('repeating a Lambda’s start step fetches the data again, and keeps what the first call stored', async () => {
+  test('a repeated Lambda backup step fetches the data again, and keeps the first call’s file', async () => {
     const keys: unknown[] = [];
     for (let n = 0; n < 3; n++) {
       const handle = await captures().start(order('identities'));
@@ -104,7 +104,7 @@ describe('backing up a component in a Lambda', () => {
     expect(new Set(keys).size).toBe(3);
   });
 
-  test('a KMS outage is rethrown unchanged, so that the step is retried', async () => {
+  test('a Lambda rethrows a KMS outage unchanged, so that the backup step is retried', async () => {
     const throttled: Encryption = {
       encoding: 'kms-envelope-v1',
       filter: () => () =>
@@ -124,7 +124,7 @@ describe('backing up a component in a Lambda', () => {
     });
   });
 
-  test('a Lambda rejects a capture handle that no start call returned', async () => {
+  test('a Lambda rejects a job handle that belongs to no started backup', async () => {
     await expect(combineCaptureTrackers(ends).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a component that is backed up outside AWS is described, but a Lambda cannot start its backup', () => {
+  test('a component that is backed up outside AWS keeps its description, but gets no Lambda backup code', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();
@@ -168,7 +168,7 @@ describe('a component’s source on AWS', () => {
     ['plain HTTP', { url: 'http://validator.example.com', auth }],
     ['a secret in place of its name', { url: 'https://v.example.com', auth: { ...auth, clientSecretArn: 'hunter2' } }],
     ['an unknown key', { url: 'https://v.example.com', auth: { ...auth, clientSecret: 'hunter2' } }],
-  ])('a component’s source on AWS is refused with %s', (_, identities) => {
+  ])('a Lambda’s settings for fetching a validator’s identities are refused with %s', (_, identities) => {
     expect(CaptureSources.safeParse({ node: { identities: { identities } } }).success).toBe(false);
   });
 });

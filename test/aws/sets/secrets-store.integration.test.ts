@@ -22,7 +22,7 @@ function fakeWith() {
 }
 
 describe('storeCandidateSecretVersion', () => {
-  test('new identities are stored as a candidate version of the secret, and the placeholder stays current', async () => {
+  test('a validator’s new identities are stored in Secrets Manager without becoming AWSCURRENT yet', async () => {
     const fake = createFakeSecretsManager();
     fake.add(secretId, PLACEHOLDER);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -34,7 +34,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(gunzipSync(Buffer.from(gzip, 'base64'))).toEqual(body);
   });
 
-  test('a secret without any version gets the placeholder first', async () => {
+  test('an empty Secrets Manager secret gets a placeholder as AWSCURRENT before identities are stored', async () => {
     const fake = createFakeSecretsManager();
     fake.addEmpty(secretId);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
@@ -42,7 +42,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, stored.versionId)).toEqual([CANDIDATE]);
   });
 
-  test('storing the same file twice adds no secret version, and a new fetch gets its own', async () => {
+  test('storing the same identities file twice adds no secret version, but a new download does', async () => {
     const fake = fakeWith();
     const first = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     expect(await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact)).toEqual(first);
@@ -54,7 +54,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.stagesOf(secretId, first.versionId)).toEqual([]);
   });
 
-  test('each attempt stores its own secret version, even if the content repeats an earlier one', async () => {
+  test('each backup attempt stores its own Secrets Manager version, even with unchanged content', async () => {
     const fake = fakeWith();
     const ids = new Set<string>();
     for (const [fence, bytes] of [body, Buffer.from('B'), body].entries()) {
@@ -73,7 +73,7 @@ describe('storeCandidateSecretVersion', () => {
     for (const id of ids) expect(id).toMatch(/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
   });
 
-  test('identities over 64 KiB after compression are stored as a pointer to the vault', async () => {
+  test('for identities over 64 KiB compressed, Secrets Manager stores only a pointer to the vault', async () => {
     const fake = fakeWith();
     const incompressible = randomBytes(60_000);
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, incompressible, artifact);
@@ -84,7 +84,7 @@ describe('storeCandidateSecretVersion', () => {
     });
   });
 
-  test('identities of realistic size are stored completely', async () => {
+  test('a validator’s identities of realistic size fit completely into Secrets Manager', async () => {
     const fake = fakeWith();
     const large = Buffer.from(randomBytes(20_000).toString('base64').repeat(4));
     expect((await storeCandidateSecretVersion(fake.client, secretId, run, large, artifact)).form).toBe('gzip');
@@ -126,7 +126,7 @@ describe('storeCandidateSecretVersion', () => {
     expect(fake.countOf(secretId)).toBe(1);
   });
 
-  test('a hundred runs leave only three version labels on the secret', async () => {
+  test('a hundred backups leave only three version labels on the Secrets Manager secret', async () => {
     const fake = fakeWith();
     for (let fence = 1; fence <= 100; fence++) {
       const stored = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence }, body, artifact);
@@ -137,7 +137,7 @@ describe('storeCandidateSecretVersion', () => {
 });
 
 describe('promoting a secret’s candidate version', () => {
-  test('promoting a candidate moves AWSCURRENT to it, keeps the previous version, and can be repeated', async () => {
+  test('making a new secret version AWSCURRENT keeps the previous one, and can be repeated', async () => {
     const fake = fakeWith();
     const stored = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     await promoteSecretVersion(fake.client, stored);
@@ -148,7 +148,7 @@ describe('promoting a secret’s candidate version', () => {
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSPREVIOUS']);
   });
 
-  test('a candidate is not promoted if another secret version has become current meanwhile', async () => {
+  test('a secret version is not made AWSCURRENT if another became current meanwhile', async () => {
     const fake = fakeWith();
     const one = await storeCandidateSecretVersion(fake.client, secretId, run, body, artifact);
     const two = await storeCandidateSecretVersion(fake.client, secretId, { ...run, fence: 2 }, body, artifact);

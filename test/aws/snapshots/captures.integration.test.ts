@@ -75,7 +75,7 @@ describe('an RDS snapshot', () => {
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
 
-  test('an RDS snapshot is requested by name with evidence of its order, polled, and referenced in the vault', async () => {
+  test('an RDS snapshot is requested with its name and tags, awaited, and recorded in the vault', async () => {
     const captured = await taken();
     expect(created()).toMatchObject([
       { params: { DBSnapshotIdentifier: ID, DBInstanceIdentifier: 'ledger', Tags: TAGS } },
@@ -125,7 +125,7 @@ describe('an RDS snapshot', () => {
     expect(rds.state.clusterSnapshots.size).toBe(0);
   });
 
-  test('an RDS snapshot is requested only once despite lost responses, and repeating start or finish changes nothing', async () => {
+  test('an RDS snapshot is requested only once, despite lost responses and repeated steps', async () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && created().length === 1 ? 'answer lost' : undefined));
     await expect(start()).rejects.toMatchObject({ name: 'RdsUnavailable' });
     pass(5);
@@ -138,7 +138,7 @@ describe('an RDS snapshot', () => {
     expect(created()).toHaveLength(1);
   });
 
-  test('an existing snapshot of the same name is reused only if source, attempt and predecessors match', async () => {
+  test('an RDS snapshot with the same name is reused only if its database and tags match', async () => {
     const foreign = async (source: string, tags: typeof TAGS) => {
       rds.state.snapshots.clear();
       rds.addInstance('other');
@@ -177,7 +177,7 @@ describe('the RDS database to snapshot', () => {
     expect(created()).toHaveLength(0);
   });
 
-  test('a database that becomes busy fails with DatabaseBusy, and one that optimizes its storage is snapshotted', async () => {
+  test('an RDS snapshot fails if the database is busy, but not during storage optimization', async () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' ? { code: 'InvalidDBInstanceState' } : undefined));
     await refused('DatabaseBusy', 'ledger');
     rds.onCall(() => undefined);
@@ -185,7 +185,7 @@ describe('the RDS database to snapshot', () => {
     await expect(start()).resolves.toContain(ID);
   });
 
-  test('a read replica, a database of the wrong kind or a missing one is refused before any snapshot request', async () => {
+  test('a read replica, or a missing or wrong kind of database, is refused before snapshotting', async () => {
     rds.addInstance('replica', { ReadReplicaSourceDBInstanceIdentifier: 'ledger' });
     rds.addInstance('member', { DBClusterIdentifier: 'aurora' });
     rds.addCluster('aurora');
@@ -249,7 +249,7 @@ describe('polling an RDS snapshot', () => {
     expect(await ends().poll(handle, 0)).toMatchObject({ ended: true });
   });
 
-  test('polling fails if the snapshot was deleted or replaced', async () => {
+  test('waiting for an RDS snapshot fails if it was deleted or replaced', async () => {
     const handle = await start();
     pass(120);
     const own = rds.state.snapshots.get(ID);
@@ -288,7 +288,7 @@ describe('evidence that an earlier snapshot came first', () => {
     return EndReceipt.parse({ ...half, ...captured });
   }
 
-  test('an earlier snapshot that RDS reports as available proves that it came first', async () => {
+  test('an RDS snapshot counts as finished before the next one if RDS reports it available', async () => {
     const receipt = await predecessor();
     await expect(ends().attest(receipt)).resolves.toBeUndefined();
     expect(rds.log.at(-1)).toMatchObject({ action: 'DescribeDBSnapshots', params: { DBSnapshotIdentifier: ID } });
@@ -298,13 +298,13 @@ describe('evidence that an earlier snapshot came first', () => {
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in a status that nobody knows', () => turned('napping')],
-  ])('an earlier snapshot that is %s does not count as proof that it was taken first', async (_, damage) => {
+  ])('an RDS snapshot that is %s does not count as finished before the next one starts', async (_, damage) => {
     const receipt = await predecessor();
     damage();
     await expect(ends().attest(receipt)).rejects.toBeInstanceOf(PredecessorNotEnded);
   });
 
-  test('a snapshot that belongs to another backup reference does not count as proof that it was taken first', async () => {
+  test('the snapshot order check rejects a record that was altered or belongs to another backup', async () => {
     const receipt = await predecessor();
     const key = `${order.prefix}participant.snapshot.json`;
     const { value } = (await readDocument(vault, key, SnapshotReference)) ?? {};

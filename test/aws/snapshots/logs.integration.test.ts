@@ -49,7 +49,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
-  test('a deleted database is restored from its log, using the newest of several with that name', async () => {
+  test('a point-in-time restore of a deleted RDS database uses the newest with that name', async () => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-back`, place);
     time += DAY;
     remove(kind, id, 'db-old');
@@ -63,7 +63,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect((await runRestoreSteps({ ...target, log }, place)).steps.at(-1)).toBe('done');
   });
 
-  test('a missing RDS log is a named error', async () => {
+  test('an RDS database without point-in-time recovery data gives a named error', async () => {
     const gone = { name: 'SourceUnusable', message: expect.stringContaining('no retained log') };
     await expect(createRestoreWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
     if (kind === 'instance') rds.addInstance(id, { BackupRetentionPeriod: 0 });

@@ -67,7 +67,7 @@ describe('restoring an RDS snapshot', () => {
     ]);
   });
 
-  test('Aurora Serverless v2 is restored with the source’s capacity range, or a wide one for an older backup', async () => {
+  test('Aurora Serverless v2 is restored with its capacity range, or a wide one for older backups', async () => {
     rds.addCluster('scaling', {
       DBClusterMembers: [{ DBInstanceIdentifier: 'scaled', IsClusterWriter: true }],
       ServerlessV2ScalingConfiguration: { MinCapacity: 2, MaxCapacity: 16 },
@@ -146,7 +146,7 @@ describe('restoring an RDS snapshot', () => {
     },
   );
 
-  test.each(['ledger', 'aurora', 'multi-az'])('restoring %s stops if something else has the new name', async (id) => {
+  test.each(['ledger', 'aurora', 'multi-az'])('restoring %s stops if the new RDS name is already taken', async (id) => {
     const kind = id === 'ledger' ? 'instance' : 'cluster';
     const own = await target({ kind, id });
     if (kind === 'instance') rds.addInstance(own.beside);
@@ -185,7 +185,7 @@ describe('a snapshot that is to be restored', () => {
     });
   });
 
-  test('an unavailable snapshot or a disabled key fails with RDS’s own error code', async () => {
+  test('an RDS restore from an unavailable snapshot or disabled key fails with RDS’s error code', async () => {
     const own = await target({ kind: 'instance', id: 'ledger' });
     const copies = createSnapshotRestorer(place.client);
     rds.state.disabledKeys.add(own.snapshot.kmsKey ?? '');
@@ -233,7 +233,7 @@ describe('storage, tags and log exports', () => {
       { StorageType: 'io2', Iops: '9000' },
     ],
   ] as const)(
-    'the settings of a deleted %s with %j are restored from its snapshot and its log',
+    'a deleted %s with %j gets its settings back in snapshot and point-in-time restores',
     async (kind, fields, storage) => {
       (kind === 'cluster' ? rds.addCluster : rds.addInstance)('owned', { ...OWNED, ...fields });
       const fromSet = await target({ kind, id: 'owned' });
@@ -251,7 +251,7 @@ describe('storage, tags and log exports', () => {
     },
   );
 
-  test('a restored Aurora writer gets its parameter group and tags, and readers are listed as not restored', async () => {
+  test('an Aurora restore keeps the writer’s parameter group and tags, and lists omitted readers', async () => {
     const members = ['writer', 'reader'].map((id) => ({ DBInstanceIdentifier: id, IsClusterWriter: id === 'writer' }));
     rds.addCluster('aurora', { ...OWNED, DBClusterMembers: members });
     rds.addInstance('writer', { DBClusterIdentifier: 'aurora', MonitoringInterval: 30 });
@@ -263,7 +263,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('an RDS restore reports what cannot be restored: a cluster’s throughput, and tags beyond the limit of RDS', async () => {
+  test('an RDS restore reports that it cannot restore cluster throughput or excess tags', async () => {
     const TagList = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n + 10}`, Value: '' }));
     const storage = { StorageType: 'gp3', Iops: 12_000, StorageThroughput: 750, AllocatedStorage: 500 };
     rds.addCluster('full', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', TagList, ...storage });
@@ -275,7 +275,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('restoring an early release’s backup says that it recorded no storage settings', async () => {
+  test('restoring an early release’s RDS backup reports that its storage settings are unknown', async () => {
     const { snapshot } = await target({ kind: 'instance', id: 'ledger' });
     const { tags: _, ...settings } = snapshot.settings;
     expect(describeSettingsNotRestored({ ...snapshot, settings })).toEqual([

@@ -48,7 +48,7 @@ const capture = (sources: readonly RdsSource[], between: (progress: string) => P
 const created = () => rds.log.filter(({ action }) => action.startsWith('Create')).map(({ at }) => at.getTime());
 
 describe('servers whose writers are stopped', () => {
-  test('stopped servers are snapshotted in parallel, and the call returns when all snapshots are available', async () => {
+  test('RDS servers with stopped writers are snapshotted in parallel, and all snapshots are awaited', async () => {
     const messages: string[] = [];
     const captured = await capture([ledger, aurora], async (progress) => void messages.push(progress));
     expect(created()).toEqual([Date.parse('2026-11-01T00:00:00Z'), Date.parse('2026-11-01T00:00:00Z')]);
@@ -79,7 +79,7 @@ describe('servers whose writers are stopped', () => {
     expect(time).toBe(Date.parse('2026-11-01T00:01:00Z'));
   });
 
-  test('waiting for snapshots never keeps the writers stopped for more than half an hour', async () => {
+  test('waiting for RDS snapshots never keeps a node stopped for more than half an hour', async () => {
     rds.state.course = () => holdStatus('creating');
     await expect(capture([ledger, aurora])).rejects.toMatchObject({
       name: 'StoppedTooLong',

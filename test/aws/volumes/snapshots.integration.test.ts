@@ -54,7 +54,7 @@ describe('snapshots of EBS volumes', () => {
     expect(creations()).toEqual(['CreateSnapshot', 'CreateSnapshot']);
   });
 
-  test('the snapshot of a volume that was attached meanwhile is deleted again', async () => {
+  test('an unwanted snapshot of an EBS volume that was attached during the backup is deleted', async () => {
     const { ec2, cut } = fixture();
     ec2.refuse = (action) => {
       if (action === 'CreateSnapshots') ec2.volumes.set('vol-0000000d', { instance: 'i-00000001', device: '/dev/sdi' });
@@ -64,7 +64,7 @@ describe('snapshots of EBS volumes', () => {
     expect([...ec2.snapshots.values()].map(({ volume }) => volume)).toEqual([PARTICIPANT, SEQUENCER]);
   });
 
-  test('the backup records the settings and the key that a new volume needs', async () => {
+  test('an EBS backup records the settings and KMS key needed to recreate the volume', async () => {
     const { ec2, cut, pauses } = fixture();
     ec2.course = [{ status: 'pending', progress: '40%' }, { status: 'completed' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
@@ -100,7 +100,7 @@ describe('snapshots of EBS volumes', () => {
     expect(creations()).toHaveLength(1);
   });
 
-  test('a per-volume limit is not reported as an account limit', async () => {
+  test('an EBS snapshot limit per volume is not reported as an account limit', async () => {
     const { ec2, cut } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshots' ? 'ConcurrentSnapshotLimitExceeded' : undefined);
     await expect(cut([PARTICIPANT, SEQUENCER])).rejects.toThrow(`one of ${PARTICIPANT}, ${SEQUENCER} has`);
@@ -203,7 +203,7 @@ describe('checking an EC2 volume before the writers stop', () => {
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'VolumeDetached' });
   });
 
-  test('the volume check refuses a volume that this user may not snapshot', async () => {
+  test('the EBS volume check refuses a volume that this user may not snapshot', async () => {
     const { ec2 } = fixture();
     ec2.refuse = (action) => (action === 'CreateSnapshot' ? 'UnauthorizedOperation' : undefined);
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'Ec2Refused' });

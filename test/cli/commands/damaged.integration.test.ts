@@ -33,7 +33,7 @@ describe('one damaged byte in the vault', () => {
     await writeFile(file, body);
   }
 
-  test('`sets` lists a damaged newest manifest with the other backups, and exits with 1', async () => {
+  test('listing backups includes one whose manifest is damaged, and exits with 1', async () => {
     await damage(getManifestKey('toy-1', 3));
     const { exit, json } = await cli('sets');
     expect(exit).toBe(1);
@@ -46,7 +46,7 @@ describe('one damaged byte in the vault', () => {
     expect((await cli('show', SLOTS[1])).json()).toMatchObject({ set: 'toy-1/2' });
   });
 
-  test('status reports a damaged byte in any document, and still shows the rest', async () => {
+  test('status reports damaged manifests and lock files, and still shows the rest', async () => {
     await damage(getManifestKey('toy-1', 3));
     await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('status');
@@ -67,7 +67,7 @@ describe('one damaged byte in the vault', () => {
     expect((await runCli(['status'], { cwd, env: {}, now })).stdout).toMatch(/DAMAGED +sets\/toy-1/);
   });
 
-  test('doctor reports a damaged document once, with a remedy', async () => {
+  test('doctor reports a damaged metadata file in the vault once, with a remedy', async () => {
     await damage(getManifestKey('toy-1', 3));
     await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('doctor');
@@ -81,7 +81,7 @@ describe('one damaged byte in the vault', () => {
     expect(findings).toContainEqual(expect.objectContaining({ check: 'disk', level: 'ok' }));
   });
 
-  test('with a damaged document, plan still works except for retention, and says so', async () => {
+  test('with damaged vault metadata, `plan` previews everything except retention, and says so', async () => {
     await damage(getManifestKey('toy-1', 3));
     await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('plan');

@@ -131,7 +131,7 @@ const hasPostgres = () =>
   const withNodes = findAnvilBinary(import.meta.url) === undefined ? test.skip : test;
 
   withNodes(
-    'shows a backup, its verification, two kinds of damage, a restore test, a real chain and a restore',
+    'the demo shows backup, verification, two kinds of damage, a restore test, a chain and a restore',
     async () => {
       const printed = await waitForResult(start(['demo', '--json', '--verbose']));
       await showsTheValidator(printed);
@@ -147,7 +147,7 @@ const hasPostgres = () =>
     },
   );
 
-  test('without PostgreSQL or development packages, the demo runs all but the chain, and names what is missing', async () => {
+  test('without PostgreSQL or development packages, the demo skips the chain and says what is missing', async () => {
     const args = [join(installed, 'dist/ledgerhold.js'), 'demo', '--pglite'];
     const { stdout, stderr } = await run(process.execPath, args, {
       cwd: folder,

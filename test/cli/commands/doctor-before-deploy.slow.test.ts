@@ -56,7 +56,7 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
     );
   });
 
-  test('doctor before deployment finds the retained vault of another network, and a key that is being deleted', async () => {
+  test('before deployment, doctor finds another network’s leftover vault, and a KMS key pending deletion', async () => {
     const kms = new KMSClient(ministack.connection);
     const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
     const { KeyMetadata } = await kms.send(new CreateKeyCommand({}));

@@ -83,7 +83,7 @@ describe('doctor', () => {
     );
   });
 
-  test('doctor says how far back a pruned monitor node reaches, and whether that is enough', async () => {
+  test('doctor says how far back a pruned RPC node has blocks, and whether that is enough', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -114,7 +114,7 @@ describe('doctor', () => {
     expect(after.problems).toMatch(/^fail ConsensusStalled: .*\(chain consortium\)$/m);
   });
 
-  test('doctor distinguishes a monitor node that is behind from one on another chain', async () => {
+  test('doctor distinguishes a lagging RPC node from one on another chain', async () => {
     const monitor = await node();
     const one = await node();
     await configure(monitor.url, [one.url]);
@@ -210,7 +210,7 @@ describe('a node that requires authentication', () => {
   });
 });
 
-test('doctor warns of a second vault that is the vault itself', async () => {
+test('doctor warns if the off-site vault is the same as the primary vault', async () => {
   const { url } = await node();
   await configure(url, [url], '\nsecondVault: { folder: vault/ }');
   expect((await cli(['doctor'])).json()['findings']).toContainEqual(

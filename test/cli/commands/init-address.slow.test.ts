@@ -35,7 +35,7 @@ async function expectProtected(cwd: string, args: string[], env = {}): Promise<s
 }
 
 describeWithPostgres('init with an address', () => {
-  test('init sets up backups for a Canton participant, and writes nothing after a wrong address or password', async () => {
+  test('init sets up a Canton participant, but writes nothing after a wrong address or password', async () => {
     await using stack = new AsyncDisposableStack();
     const canton = stack.adopt(await startToySynchronizer({ fsync: 'on', full_page_writes: 'on' }), (each) =>
       each.end(),

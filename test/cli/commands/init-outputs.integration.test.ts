@@ -39,7 +39,7 @@ test('adding the stack’s outputs makes a CDK-only config usable by the command
   });
 });
 
-test('adding a stack’s outputs to a config replaces existing values, and keeps comments and other settings', async () => {
+test('adding stack outputs to a config replaces old values, and keeps comments and other settings', async () => {
   const before = `network: acme # the name
 vault:
   s3: { bucket: set-after-the-deployment, prefix: acme, region: eu-central-1 }

@@ -34,7 +34,7 @@ describe('init', () => {
     expect(stdout).not.toContain('AGE-SECRET');
   });
 
-  test('init uses the keys that exist for a second config', async () => {
+  test('init reuses existing keys when it writes a second config', async () => {
     await init();
     const before = await readKeys();
     const { json } = await init('-c', 'second.yaml', '--json');
@@ -79,7 +79,7 @@ describe('placeholders in a generated config', () => {
     readFile(join(import.meta.dirname, `../../fixtures/released/second/examples/${name}.yaml`), 'utf8');
 
   test.each(PROTOCOLS_WITH_EXAMPLE)(
-    'the placeholders of %s mark every address, and are refused until replaced',
+    'the placeholder addresses that init writes for %s are refused until replaced',
     async (name) => {
       await init('--protocol', name);
       const text = await read('ledgerhold.yaml');
@@ -105,7 +105,7 @@ describe('placeholders in a generated config', () => {
     expect(listPaths(chain)).toEqual(['monitor', 'validator']);
   });
 
-  test('placeholders that `cdk` does not read do not block a deployment', async () => {
+  test('unfilled config placeholders do not block a deployment if `cdk` does not read them', async () => {
     const text = await readReleased('on-aws');
     expect(listPaths(text)).toContain('vault.s3.bucket');
     expect(findPlaceholders('', text)[0]?.message).toContain('init --outputs');
@@ -119,7 +119,7 @@ describe('placeholders in a generated config', () => {
     'url: http://wallet.localhost/api/validator',
     'url: https://rpc.bank-a.example.com.mybank.ch',
     'folder: /srv/output-the-logs-here',
-  ])('no placeholders are reported in %s', (text) => {
+  ])('no unfilled config placeholders are reported in %s', (text) => {
     expect(listPaths(text)).toEqual([]);
   });
 });

@@ -56,7 +56,7 @@ async function keysIn(file: string): Promise<Keys> {
 }
 
 describe('keys rotate', () => {
-  test('keys rotate makes a new key, so that trusting either the old or the new one is enough', async () => {
+  test('after `keys rotate`, backups verify with either the old or the new public key', async () => {
     const { exit, json } = await cli('keys', 'rotate');
     expect({ exit, ...json() }).toMatchObject({ exit: 0, code: 'ENDORSED', signing: 'keyFile: "signing-key-2.pem"' });
     expect((await stat(join(cwd, 'signing-key-2.pem'))).mode & 0o777).toBe(0o600);
@@ -71,7 +71,7 @@ describe('keys rotate', () => {
     expect((await prove(generateKeys().publicKey)).status).toBe('violated');
   });
 
-  test('repeating keys rotate endorses only one new key, and leaves the current key unchanged', async () => {
+  test('repeating `keys rotate` signs only one successor key, and leaves the current key unchanged', async () => {
     const before = await readFile(join(cwd, 'signing-key.pem'));
     const first = (await cli('keys', 'rotate')).json();
     expect((await cli('keys', 'rotate')).json()).toEqual(first);
@@ -80,7 +80,7 @@ describe('keys rotate', () => {
     expect([same.exit, await readFile(join(cwd, 'signing-key.pem'))]).toEqual([2, before]);
   });
 
-  test('keys rotate writes an endorsement that openssl accepts', async () => {
+  test('openssl accepts the old key’s signature on the new key after `keys rotate`', async () => {
     const { from, to } = (await cli('keys', 'rotate')).json() as { from: string; to: string };
     const at = (key: string) => join(cwd, 'vault', key);
     const args = [
@@ -125,7 +125,7 @@ describe('a signing key that was lost', () => {
     await writeFile(join(cwd, 'old-public.pem'), old.publicKey);
   });
 
-  test('a lost signing key is reported before the new key’s first backup, and until the config lists it', async () => {
+  test('a lost signing key is reported until the config lists it as an earlier key', async () => {
     const lost = await old.signer.fingerprint();
     expect(await signing()).toMatchObject([
       { level: 'fail', text: expect.stringContaining(lost), remedy: expect.stringContaining('signing.earlier') },
@@ -147,7 +147,7 @@ describe('a signing key that was lost', () => {
     expect((await choose(next.publicKey, old.publicKey)).chosen.id).toBe('toy-1/1');
   });
 
-  test('the old key verifies its backups when configured as a file, as text or by fingerprint', async () => {
+  test('an earlier signing key, given as file, text or fingerprint, verifies its backups', async () => {
     const text = JSON.stringify(old.publicKey);
     for (const earlier of ['./old-public.pem', text, await old.signer.fingerprint()]) {
       await configure(`{ keyFile: ./signing-key.pem, earlier: [${earlier}] }`);

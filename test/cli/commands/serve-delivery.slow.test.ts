@@ -39,7 +39,7 @@ async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (regi
   return { turns: createMemberDeliveryAndCheckJob({ open, ctx }), notes, listAlarms };
 }
 
-test('serve delivers each new backup, reports suspended members, and still serves the others', async () => {
+test('serve sends each new backup to active consortium members, and reports the suspended ones', async () => {
   const served = await fixture.cli('serve', '--once');
   expect(served.json()).toMatchObject({ code: 'SERVED' });
   expect(served.stderr).toMatch(/bank-b: \d+ files delivered/);
@@ -56,7 +56,7 @@ test('serve delivers each new backup, reports suspended members, and still serve
   expect(await members()).toMatchObject([{ progress: 1, fault: null }, { state: 'suspended' }]);
 });
 
-test('a conflicting file at one member is reported for that member only', async () => {
+test('a conflicting file in one consortium member’s storage is reported for that member only', async () => {
   await fixture.cli('serve', '--once');
   const unfinished = join(fixture.cwd, 'bank-b/ledgerhold/acme/bank-b/.ledgerhold-tmp');
   await rm(unfinished, { recursive: true });
@@ -70,14 +70,14 @@ test('a conflicting file at one member is reported for that member only', async 
   ]);
 });
 
-test('serve checks a destination again after a week', async () => {
+test('serve checks a consortium member’s bucket or folder again after a week', async () => {
   await fixture.cli('serve', '--once');
   now = new Date('2026-11-09T00:00:30Z');
   await fixture.cli('serve', '--once');
   expect(await members()).toMatchObject([{ check: { at: now.toISOString() } }, { check: { at: now.toISOString() } }]);
 });
 
-test('a damaged receipt is reported for its member, and the others are still checked', async () => {
+test('serve reports one consortium member’s damaged upload record, and still checks the others', async () => {
   await mkdir(join(fixture.cwd, 'bank-c'));
   await fixture.cli('members', 'add', 'bank-c', '--folder', 'bank-c', '--deliver');
   await fixture.cli('serve', '--once');
@@ -98,7 +98,7 @@ test('a damaged receipt is reported for its member, and the others are still che
   ]);
 });
 
-test('a damaged chain is reported, and so are suspended members', async () => {
+test('a damaged chain manifest does not keep serve from reporting suspended consortium members', async () => {
   await fixture.cli('serve', '--once');
   const manifests = join(fixture.cwd, 'vault', 'chain', 'consortium', 'manifests');
   const [manifest = ''] = (await readdir(manifests)).filter((name) => name.endsWith('.json')).toReversed();
@@ -116,7 +116,7 @@ test('a damaged chain is reported, and so are suspended members', async () => {
   });
 });
 
-test('members’ alarms are still sent when re-reading their copies fails for all', async () => {
+test('serve still sends alarms about consortium members when re-reading all their files fails', async () => {
   await fixture.cli('serve', '--once');
   const versions = join(fixture.cwd, 'vault', 'members', 'bank-b');
   const [newest = ''] = (await readdir(versions)).toSorted().toReversed();
@@ -128,7 +128,7 @@ test('members’ alarms are still sent when re-reading their copies fails for al
   expect(await listAlarms()).toEqual([['MEMBER_SUSPENDED', 'bank-b']]);
 });
 
-test('an unreachable vault at the start of a delivery is reported, and serve keeps running', async () => {
+test('serve reports an unreachable vault when uploads to consortium members begin, and keeps running', async () => {
   const { turns, notes } = await turnsHere(() => {
     throw new VaultUnavailable('it is away', 'Wait.');
   });
@@ -177,7 +177,7 @@ describe('while one member is slow', () => {
     while ((await lacking()).join() !== wanted.join()) await sleep(50);
   };
 
-  test('a slow member does not delay the others’ backups, and catches up later', async () => {
+  test('a slow consortium member does not delay uploads to the others, and catches up later', async () => {
     const { turns, notes } = await withSlow();
     await seal('06', 15);
     const first = turns(AbortSignal.any([]));
@@ -193,7 +193,7 @@ describe('while one member is slow', () => {
     expect(notes.filter((note) => /bank-b: .* in all/.test(note))).toHaveLength(2);
   });
 
-  test('a member that was suspended at the start gets its files once it is resumed', async () => {
+  test('a consortium member that was suspended when serve started gets its files once resumed', async () => {
     const { turns } = await withSlow();
     await fixture.cli('members', 'suspend', 'bank-a');
     await seal('06', 15);
@@ -206,7 +206,7 @@ describe('while one member is slow', () => {
     await first;
   });
 
-  test('shutdown waits for running deliveries, and cancels the queued ones', async () => {
+  test('on shutdown, serve waits for running uploads to consortium members, and cancels queued ones', async () => {
     const second = Promise.withResolvers<void>();
     const { turns } = await withSlow((what) => (what === 'bank-a 2' ? second.promise : slow.promise), 300);
     const end = new AbortController();

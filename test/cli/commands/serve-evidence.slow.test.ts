@@ -49,7 +49,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     expect(getReadAt(await read(), { seq: 1 }, 'second')).toBeDefined();
   });
 
-  test('serve restore-tests the next backup without the operator’s key, which is still reported as unconfirmed', async () => {
+  test('serve tests a restore without the operator’s decryption key, and reports that key as untested', async () => {
     const { ctx, read } = await load(4);
     expect((await serveOnce(ctx)).errors).toEqual([]);
     expect(await read()).toMatchObject({ restores: [{ seq: 2 }], keys: [], failures: [] });
@@ -69,7 +69,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     });
   });
 
-  test('on a new machine, the second vault and the two keys are enough to restore', async () => {
+  test('on a new machine, the off-site vault, public key and decryption key are enough to restore', async () => {
     await mkdir(at('new'));
     await rm(at('vault'), { recursive: true });
     const server = await startThrowawayPostgres();

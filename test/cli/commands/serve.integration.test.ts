@@ -36,7 +36,7 @@ test('serve --json logs one object per line, and keeps the result on stdout', as
   expect((await runServe('--once', '--json', '--log-format', 'text')).stderr).toMatch(/^warning: \d{4}-/);
 });
 
-test('the error that ends the service is one line of the JSON log', async () => {
+test('an error that ends `serve` is logged as one JSON line', async () => {
   const { exit, stderr, stdout } = await runServe('--log-format', 'json');
   expect([exit, stdout]).toEqual([2, '']);
   expect(parseLog(stderr)).toMatchObject([
@@ -62,7 +62,7 @@ test('serve --once reports the notifications that are still unsent', async () =>
   expect((await runServe('--once', '--json')).json()).not.toHaveProperty('failures');
 });
 
-test('with its port in use, serve says what to do, and still starts its runs', async () => {
+test('with its port in use, serve says what to do, and still runs backups', async () => {
   await using other = await serve((_, response) => response.end());
   const events: ProgressEvent[] = [];
   const abort = new AbortController();

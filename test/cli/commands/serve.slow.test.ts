@@ -77,7 +77,7 @@ notify:
     await fixture.stop();
   });
 
-  test('serve --once runs the due backups, copies them, and sends the heartbeat', async () => {
+  test('serve --once runs the due backups, copies them off-site, and sends the heartbeat', async () => {
     heard();
     const config = await configFor('once', '1 week');
     const { status, json } = await once(config);
@@ -111,7 +111,7 @@ notify:
     }
   });
 
-  test('serve reports a failure by command and signed webhook, skips the heartbeat, and reports the recovery', async () => {
+  test('serve reports a failed backup and its recovery by command and webhook, and skips the heartbeat', async () => {
     heard();
     const config = await configFor('fails', '1 week');
     const failed = await once(config, { PARTICIPANT_DB_URL: fixture.network.server.url('gone') });

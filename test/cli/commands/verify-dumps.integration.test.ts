@@ -44,7 +44,7 @@ beforeAll(() => {
 });
 
 describe('verify --dumps', () => {
-  test('verify --dumps reports that correctly ordered dumps can be restored together, and what they contain', async () => {
+  test('verify --dumps says what correctly ordered dumps contain, and that they fit together', async () => {
     const { exit, json } = await verify('a-sequencer', 'a-participant', 'a-mediator');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({

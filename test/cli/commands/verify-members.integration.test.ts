@@ -36,7 +36,7 @@ describe('verify of a vault with members', () => {
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
   test.each(['of the newest', '--quick', '--all'])(
-    'verify prints a line per member with --verbose: %s',
+    'verify --verbose prints a line per consortium member: %s',
     async (how) => {
       const { exit, stdout } = await prove('--verbose', ...(how.startsWith('--') ? [how] : []));
       expect(stdout).toMatch(/^verified {2}member bank-a {2}1 delivery, 12 objects there, 1 read-back$/m);
@@ -46,7 +46,7 @@ describe('verify of a vault with members', () => {
     },
   );
 
-  test('verify reports a member’s problem in its line and in the verdict, and exits with 1', async () => {
+  test('verify reports a consortium member’s problem in its line and the summary, and exits with 1', async () => {
     const whole = await readFile(join(cwd, receipt));
     await writeFile(join(cwd, receipt), '{}');
     const { exit, stdout } = await prove();

@@ -13,7 +13,7 @@ test('the demo looks for the chain node’s binary only among the npm packages',
   }
 });
 
-test('a node that exits instead of answering is reported with its exit status', async () => {
+test('a demo chain node that exits instead of answering is reported with its exit status', async () => {
   const started = startAnvil({ binary: '/bin/false', name: 'bank-a', port: 1, genesis: '', chainId: 1 });
   await expect(started).rejects.toMatchObject({
     name: 'DemoNodeFailed',

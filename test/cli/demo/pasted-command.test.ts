@@ -24,14 +24,14 @@ function format(root: string, cwd: string, env: Record<string, string>): string 
   return `${program} ${formatPath('vault')}`;
 }
 
-test('in a git clone, a printed command uses the clone’s Node.js, relative to where `npm start` was typed', () => {
+test('in a git clone, suggested commands use the clone’s Node.js, relative to the user’s folder', () => {
   const start = (from: string) => format('clone', 'clone', { npm_lifecycle_event: 'start', INIT_CWD: at(from) });
   expect(start('clone')).toBe('npx node dist/ledgerhold.js vault');
   expect(start('clone/docs')).toBe('npx node ../dist/ledgerhold.js ../vault');
   expect(start('.')).toBe(`${process.execPath} ${at('clone/dist/ledgerhold.js')} clone/vault`);
 });
 
-test('a printed command uses the program’s bare name only if the shell resolves it to this program', () => {
+test('a suggested command says plain `ledgerhold` only if the shell resolves that to this program', () => {
   expect(format(INSTALLED, '.', { PATH: at('bin') })).toBe('ledgerhold vault');
   expect(format(INSTALLED, 'project', { PATH: at('project/node_modules/.bin') })).toBe('npx ledgerhold vault');
   expect(format(INSTALLED, '.', { PATH: `${at('other')}:${at('bin')}` })).toBe(

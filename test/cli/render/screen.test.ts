@@ -69,14 +69,14 @@ describe.each(FOREIGN)('untrusted text, such as %j,', (words) => {
     expect(shows(stderr)).toBe(true);
   });
 
-  test('untrusted text is unchanged in --json', () => {
+  test('--json output keeps untrusted text unchanged', () => {
     const { stdout } = written(true, (to) => to.result(outcome));
     expect(JSON.parse(stdout)).toMatchObject({ words });
     expect(shows(stdout)).toBe(true);
   });
 });
 
-test('overlong lines are cut for people, but not for programs', () => {
+test('overlong output lines are cut for people, but not for programs', () => {
   const text = ['x'.repeat(5000)];
   const outcome = { exit: 0, code: 'DONE', schema: z.object({}), data: {}, text } as const;
   expect(written(false, (to) => to.result(outcome)).stdout).toMatch(
@@ -85,6 +85,6 @@ test('overlong lines are cut for people, but not for programs', () => {
   expect(written(false, (to) => to.result({ ...outcome, isDocument: true })).stdout).toBe(`${text[0]}\n`);
 });
 
-test('names keep their Unicode joiner characters', () => {
+test('printed names keep their Unicode joiner characters', () => {
   expect(written(false, (to) => to.note('می\u200cخواهم 👩\u200d🚀')).stderr).toBe('می\u200cخواهم 👩\u200d🚀\n');
 });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatSetDetails } from '../../../src/cli/render/sets/show.ts';
 import type { SetDetails } from '../../../src/features/status/sets/details.ts';
 
-test('`show` prints each fact once, from the receipt or else from the manifest', () => {
+test('`show` prints a detail once even if both the dump record and the manifest have it', () => {
   const at = '2026-11-21T04:00:00Z';
   const value = {
     sealedAt: at,

@@ -40,7 +40,7 @@ describe('line wrapping', () => {
   });
 
   test.each(['  - one two three four five six', 'One two three four five six'])(
-    'line wrapping ends a script at %s',
+    'line wrapping resumes after a block of shell commands at %s',
     (line) => {
       expect(wrapLines(['  # why', '  true', line], 24)).toHaveLength(4);
     },
@@ -73,7 +73,7 @@ describe('terminal output', () => {
     expect(print(['fail    vault'], { env })).toBe('fail    vault\n');
   });
 
-  test.each([{ isTTY: false }, { isDocument: true }])('terminal output changes nothing with %j', (options) => {
+  test.each([{ isTTY: false }, { isDocument: true }])('output is neither wrapped nor colored with %j', (options) => {
     expect(print([ROW], options)).toBe(`${ROW}\n`);
   });
 });

@@ -8,7 +8,7 @@ test.each([
   ['proven', { status: 'proven', findings: [] }, 'Verified 1 backup and the second vault (0 B read).'],
   ['proven', NOT_READ, 'Verified 1 backup (0 B read).'],
   ['violated', NOT_READ, 'FAILED: problems in 1 of 1 backup (bank/1).'],
-])('the verdict of `verify` names the second vault only if it was read: %#', (status, secondVault, verdict) => {
+])('the summary of `verify` mentions the off-site vault only if it was read: %#', (status, secondVault, verdict) => {
   const sets = [{ set: 'bank/1', status, bytes: 0, findings: [] }];
   const report = { status, sets, chains: [], members: [], findings: [], claimed: [], skipped: [] };
   const result = { mode: 'bytes', secondVault, compared: [], report } as unknown as VerifyResult;

@@ -48,7 +48,7 @@ describe('a responding node that blocks the export of all new blocks', () => {
     expect((await network.run(2, 'backup')).json).toMatchObject({ head: { number: 6 }, warnings: [], backlog: null });
   });
 
-  test('a lagging node is only reported if the `agreement` setting does not need it', async () => {
+  test('a lagging node causes only a warning if enough other nodes confirm the blocks', async () => {
     await backUpToBlock5();
     await network.start([at(17), at(17), at(5)], 'agreement: 1');
     expect(await network.run(2, 'backup')).toMatchObject({
@@ -96,7 +96,7 @@ describe('the RPO of a chain', () => {
     ['a validator', () => [at(17), at(9)], 'bank-1 stands still'],
     ['the monitor', () => [at(9), at(17)], 'the monitor stays at block 9'],
   ])(
-    'a chain’s possible data loss counts from the first block that %s keeps from being backed up',
+    'a chain’s data-loss window starts at the first block that %s keeps from being backed up',
     async (_, nodes, text) => {
       await network.start(nodes());
       const served = await network.run(12, 'serve', '--once');
@@ -118,14 +118,14 @@ describe('the RPO of a chain', () => {
   test.each([
     ['no node has a new block', ''],
     ['its newest blocks lack confirmations', 'confirmations: 3'],
-  ])('a chain’s possible data loss counts from the last run while %s', async (_, settings) => {
+  ])('a chain’s data-loss window starts at the last backup run while %s', async (_, settings) => {
     await network.start([at(17), at(17)], settings);
     await network.run(1, 'backup');
     expect(await network.run(100, 'backup')).toMatchObject({ exit: 0, json: { files: [], warnings: [] } });
     expect((await network.run(101, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ rpoSeconds: 3600 }] });
   });
 
-  test('possible data loss counts from the first non-final block once `finalized` stops advancing', async () => {
+  test('once finality stalls, a chain’s data-loss window starts at the first non-final block', async () => {
     await network.start([{ ...at(17), finalized: 9 }, at(17)]);
     expect((await network.run(1, 'backup')).json).toMatchObject({ head: { number: 9 }, backlog: null });
     expect((await network.run(12, 'backup')).exit).toBe(0);

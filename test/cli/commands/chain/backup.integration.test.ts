@@ -95,7 +95,7 @@ describe('the chain of a consortium', () => {
     }
   });
 
-  test('a chain’s history can be printed in Kaleido’s JSON format', async () => {
+  test('the list of a chain’s backups can be printed in Kaleido’s JSON format', async () => {
     await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     const result = await runCli(['history', '--format', 'kaleido'], { cwd });
     expect(JSON.parse(result.stdout)).toMatchObject({
@@ -142,7 +142,7 @@ describe('the chain of a consortium', () => {
     expect(result.json()).toMatchObject({ error: { message: expect.stringContaining('no chain consortiun') } });
   });
 
-  test('a mistyped address is not printed, since it may contain a key', async () => {
+  test('a mistyped node URL is not printed, since it may contain an API key', async () => {
     const config = join(cwd, 'ledgerhold.yaml');
     const text = (await readFile(config, 'utf8')).replace(/monitor: .*/, 'monitor: { rpc: "htps://x/v3/sentinel" }');
     await writeFile(config, text);
@@ -164,7 +164,7 @@ describe('the chain of a consortium', () => {
     expect(JSON.stringify(verified.json())).toContain('chain/consortium/one-block-8-15.rlp.zst');
   });
 
-  test('with a genesis file, a block without enough signatures is not stored, and verify --deep names the signers', async () => {
+  test('given a genesis file, backup refuses under-signed blocks, and verify --deep names the signers', async () => {
     const validators = await createMembers(4);
     const block = { protocol: 'qbft', validators } as const;
     const grown = await buildSealedChain(Array.from({ length: 20 }, () => block));
@@ -273,7 +273,7 @@ describe('the chain of a consortium', () => {
     expect([refused.exit, refused.stdout]).toEqual([2, expect.stringContaining('so they are one node')]);
   });
 
-  test('plan contacts no node, and doctor checks each one', async () => {
+  test('`plan` contacts none of a chain’s nodes, and doctor checks each one', async () => {
     const planned = await cli('plan');
     expect(planned.json()).toMatchObject({
       code: 'PLANNED',

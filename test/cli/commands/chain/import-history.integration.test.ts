@@ -79,7 +79,7 @@ afterEach(async () => {
 });
 
 describe('importing a chain’s history from another service', () => {
-  test('a history from another service is imported with its files, verified, and continued', async () => {
+  test('another backup service’s block exports are imported, verified, and then continued', async () => {
     const imported = await importing();
     expect(imported.json()).toMatchObject({ code: 'IMPORTED', head: { number: 19 }, leftOut: [] });
     const first = listing.history[0]?.file ?? '';
@@ -89,7 +89,7 @@ describe('importing a chain’s history from another service', () => {
     expect((await importing()).json()).toMatchObject({ error: { name: 'HistoryExists' } });
   });
 
-  test('an interrupted import continues where it stopped', async () => {
+  test('an interrupted import of block exports continues where it stopped', async () => {
     const bytes = await readFile(fileOf(2));
     await rm(fileOf(2));
     expect((await importing()).json()).toMatchObject({ error: { name: 'FileUnreadable' } });
@@ -102,7 +102,7 @@ describe('importing a chain’s history from another service', () => {
     expect((await cli('verify', '--all', '--deep')).json()).toMatchObject({ code: 'PROVEN_DEEP' });
   });
 
-  test('a history from another service is refused if the genesis validators did not sign its blocks', async () => {
+  test('another service’s block exports are refused if the genesis validators did not sign them', async () => {
     const config = join(cwd, 'ledgerhold.yaml');
     const text = await readFile(config, 'utf8');
     await writeFile(join(cwd, 'genesis.json'), JSON.stringify({ config: { qbft: {} } }));
@@ -110,7 +110,7 @@ describe('importing a chain’s history from another service', () => {
     expect((await importing()).json()).toMatchObject({ error: { name: 'SealsWrong' } });
   });
 
-  test('import skips files that the history marks as not canonical', async () => {
+  test('import skips block files that the other backup service marks as not canonical', async () => {
     listing.history.push({
       ...(listing.history[2] as Listing['history'][number]),
       file: 'old.rlp',
@@ -163,7 +163,7 @@ describe('importing a chain’s history from another service', () => {
       },
     ],
   ];
-  test.each(faults)('an import with %s is refused as %s, and no history is stored', async (_, name, act) => {
+  test.each(faults)('importing block exports with %s is refused as %s, and nothing is stored', async (_, name, act) => {
     await act();
     await tell();
     const refused = await importing();

@@ -33,7 +33,7 @@ describe('memory, with three files', () => {
     ['plain', (bytes: Uint8Array) => bytes],
     ['gzip', (bytes: Uint8Array) => gzipSync(bytes, { level: 1 })],
     ['zstd', (bytes: Uint8Array) => zstdCompressSync(bytes)],
-  ])('memory use stays below the 100 MB of blocks in each file, %s', async (name, compress) => {
+  ])('memory use stays below the size of one 100 MB block file, %s', async (name, compress) => {
     const { blocks } = await buildToyChain(
       Array.from({ length: 50 }, (_, n) => ({ transactions: buildToyTransactions(n) })),
     );
@@ -42,7 +42,7 @@ describe('memory, with three files', () => {
     expect(await megabytes(threeOf(name, compress(bytes)))).toBeLessThan(SIZE_MEGABYTES);
   });
 
-  test('memory use stays below the files’ size with blocks of 9 MB', async () => {
+  test('memory use stays below a block file’s size even with 9 MB blocks', async () => {
     const huge = { transactions: [new Uint8Array(9_000_000).fill(3)] };
     const { blocks } = await buildToyChain(Array.from({ length: 12 }, () => huge));
     expect(await megabytes(threeOf('huge', Buffer.concat(blocks)))).toBeLessThan(SIZE_MEGABYTES);

@@ -18,7 +18,7 @@ beforeEach(async () => {
 afterEach(async () => fixture[Symbol.asyncDispose]());
 
 describe('the chains of a configuration', () => {
-  test('chains follow the config until their settings are changed, which status and serve then use', async () => {
+  test('`nodes set` overrides a chain’s configured schedule, and status and serve follow it', async () => {
     const { nodes } = (await json('nodes', 'list')) as { nodes: readonly Listed[] };
     expect(nodes).toMatchObject([{ node: 'consortium', version: 0, by: null, at: null }]);
     const { node, enabled, timesADay } = nodes[0] as Listed;

@@ -36,7 +36,7 @@ describe('backup of a chain that is deployed', () => {
     await fake[Symbol.asyncDispose]();
   });
 
-  test('backing up a deployed chain runs on AWS, reads no blocks locally, and ends like a local run', async () => {
+  test('`backup` of a chain deployed on AWS runs there, and prints the same result as locally', async () => {
     const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
     const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
     fake.onStart = async (execution) => {
@@ -68,7 +68,7 @@ describe('backup of a chain that is deployed', () => {
     expect(here.node.requests).toEqual([]);
   });
 
-  test('a failure on AWS is reported with its error name', async () => {
+  test('a chain backup that fails on AWS is reported with its error name', async () => {
     fake.onStart = (execution) => execution.fail('ConsensusStalled', '{"errorMessage":"bank-a is behind"}');
     expect((await here.cli('backup')).json()).toMatchObject({
       error: { name: 'ConsensusStalled', message: 'bank-a is behind' },

@@ -58,7 +58,7 @@ describe('blocks that the chain replaced after their backup', () => {
     expect(json).toMatchObject({ replaced: null, warnings: [], orphaned: [expect.any(String), expect.any(String)] });
   });
 
-  test('blocks replaced after their backup raise an alarm for a day, and stay visible in status and verify', async () => {
+  test('blocks replaced after their backup raise a day-long alarm, and show in status and verify', async () => {
     const { later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     const doctor = await network.run(2, 'doctor');
@@ -98,7 +98,7 @@ describe('blocks that the chain replaced after their backup', () => {
   });
 });
 
-test('a lagging monitor node is waited for only if the validators still have the last saved block', async () => {
+test('backup advises waiting for a lagging RPC node only if validators have the last saved block', async () => {
   const { earlier, later } = await backUpEarlier(qbft);
   const old = { ...earlier, head: 4 };
   const rebuilding = { ...later, head: 7 };

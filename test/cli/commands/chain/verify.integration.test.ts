@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 
 describe('chain verify', () => {
-  test('chain verify reads files of each compression format as one history', async () => {
+  test('chain verify reads files in different compression formats as one sequence of blocks', async () => {
     const { exit, json, stderr } = await verify('a.rlp', 'b.rlp.gz', 'c.rlp.zst');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -109,7 +109,7 @@ describe('chain verify', () => {
     expect((await verify('summed/SHA256SUMS')).exit).toBe(2);
   });
 
-  test('chain verify reads the files in a tar archive and those next to it as one history', async () => {
+  test('chain verify reads the files in and beside a tar archive as one sequence of blocks', async () => {
     execFileSync('tar', ['-C', cwd, '-czf', join(cwd, 'parts.tgz'), 'c.rlp.zst', 'a.rlp']);
     const { exit, json } = await verify('parts.tgz', 'b.rlp.gz');
     expect(exit).toBe(0);

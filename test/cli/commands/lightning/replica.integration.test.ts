@@ -36,7 +36,7 @@ async function started(args: readonly string[]) {
 }
 
 describe('lightning replica', () => {
-  test('lightning replica prints the address and certificate pin for nodes, and keeps its key', async () => {
+  test('lightning replica prints its address and certificate pin, and keeps its key across restarts', async () => {
     const key = generatePrivateKey();
     const args = [
       '--node',
@@ -60,7 +60,7 @@ describe('lightning replica', () => {
     await expect(second.ended).rejects.toThrow('stopped');
   });
 
-  test('lightning replica waits for a vault, and starts from it on a new machine', async () => {
+  test('a Lightning replica on a new machine waits for the vault, and loads its state from it', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'identity.txt'), identity);
     const key = generatePrivateKey();

@@ -127,7 +127,7 @@ describe('lightning restore', () => {
     await old.append(addsChannel(NEWEST + 1));
   });
 
-  test('lightning restore does nothing while the replica is unreachable, and closes channels only if it is declared lost', async () => {
+  test('lightning restore refuses without its replica, and advises closing channels if it is lost', async () => {
     await setUp('new');
     await server.close();
     expect(await on('new', 'restore')).toMatchObject({ code: 'PLACE_AWAY', places: ['replica'] });
@@ -136,7 +136,7 @@ describe('lightning restore', () => {
     await startReplica();
   });
 
-  test('lightning restore applies the spool of a node that ran without its replica, from any location', async () => {
+  test('lightning restore applies the changes that a node queued locally while its replica was away', async () => {
     await old.allowSpool();
     await old.close();
     await setUp('new');
@@ -151,7 +151,7 @@ describe('lightning restore', () => {
   });
 
   test.each([[[]], [[NEWEST + 9]]])(
-    'lightning restore refuses another node’s spool with versions %j, and changes nothing',
+    'lightning restore refuses another node’s queued changes with versions %j, and changes nothing',
     async (versions) => {
       await old.allowSpool();
       await setUp('new');
@@ -248,38 +248,35 @@ describe('a replica that has seen evidence of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])(
-    '%s: a replica that knows of a newer state refuses restores and older databases until a new snapshot',
-    async (_sign, give) => {
-      await give();
-      await old.close();
-      await server.close();
-      await startReplica();
-      await setUp('new');
-      expect(await on('new', 'status')).toMatchObject({ code: 'NOT_RESTORABLE', version: NEWEST, newerVersion: NEWER });
-      expect(await on('new', 'restore')).toMatchObject({
-        code: 'CLOSE_ONLY',
-        why: expect.stringContaining(`reached version ${NEWER}`),
-      });
-      old = await connect('old');
-      await expect(old.takeOver()).rejects.toThrow(`has reached version ${NEWER}`);
-      await expect(old.append(addsChannel(NEWEST + 1))).rejects.toThrow('this database is old');
-      await old.close();
-      writeDatabase(NEWER - 1);
-      expect((await on('old', 'check'))['problems']).toContainEqual(expect.stringContaining('the database is old'));
-      expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
-      writeDatabase(NEWER);
-      expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED' });
-      expect(await on('new', 'restore')).toMatchObject({
-        code: 'RESTORED',
-        version: NEWER,
-        isStopped: true,
-        warnings: [],
-      });
-    },
-  );
+  ])('%s: a Lightning replica that knows it is outdated refuses restores until a new snapshot', async (_sign, give) => {
+    await give();
+    await old.close();
+    await server.close();
+    await startReplica();
+    await setUp('new');
+    expect(await on('new', 'status')).toMatchObject({ code: 'NOT_RESTORABLE', version: NEWEST, newerVersion: NEWER });
+    expect(await on('new', 'restore')).toMatchObject({
+      code: 'CLOSE_ONLY',
+      why: expect.stringContaining(`reached version ${NEWER}`),
+    });
+    old = await connect('old');
+    await expect(old.takeOver()).rejects.toThrow(`has reached version ${NEWER}`);
+    await expect(old.append(addsChannel(NEWEST + 1))).rejects.toThrow('this database is old');
+    await old.close();
+    writeDatabase(NEWER - 1);
+    expect((await on('old', 'check'))['problems']).toContainEqual(expect.stringContaining('the database is old'));
+    expect(await on('old', 'snapshot')).toMatchObject({ code: 'WRITE_REFUSED' });
+    writeDatabase(NEWER);
+    expect(await on('old', 'snapshot')).toMatchObject({ code: 'STORED' });
+    expect(await on('new', 'restore')).toMatchObject({
+      code: 'RESTORED',
+      version: NEWER,
+      isStopped: true,
+      warnings: [],
+    });
+  });
 
-  test('a replica copies evidence of a newer state to the vault, so that it survives the replica’s rollback', async () => {
+  test('a rolled-back Lightning replica learns from the vault that a newer channel state exists', async () => {
     await setBack(async () => {
       await old.report({ version: NEWER });
       expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE' });
@@ -292,7 +289,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'restore', '--vault', 'vault')).toMatchObject({ code: 'RESTORED', version: NEWER });
   });
 
-  test('a replica refuses the restored database once the old node shows a newer one, until it receives that', async () => {
+  test('a restored Lightning database is refused once the old node turns out to have a newer one', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -303,7 +300,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWER });
   });
 
-  test('a restored node that has run may continue, and an old node that also kept running is reported', async () => {
+  test('a restored Lightning node keeps running if the old node also ran, and the old one is warned', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -317,7 +314,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'status')).toMatchObject({ code: 'IN_STEP' });
   });
 
-  test('a write after a clean stop makes the restore warn that it cannot know how the node ended', async () => {
+  test('lightning restore warns of an unknown shutdown if the node wrote after reporting a clean stop', async () => {
     await old.report({ version: NEWEST, isStopped: true });
     expect(await on('old', 'status')).toMatchObject({ isStopped: true });
     await old.append(addsChannel(NEWEST + 1));
@@ -331,7 +328,7 @@ describe('a replica that has seen evidence of a newer state', () => {
 });
 
 describe('lightning records', () => {
-  test('lightning records exports an old state for reading, in a form that lightningd cannot use', async () => {
+  test('`lightning records` exports an old database for reading, in a form that lightningd cannot use', async () => {
     const vault = join(cwd, 'vault');
     await ship(vault, NEWEST);
     const from = ['--node', 'shop', '--vault', vault, '--identity', 'identity.txt'];
@@ -392,7 +389,7 @@ describe('lightning snapshot', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWEST });
   });
 
-  test('after log damage, lightning snapshot refuses a database that lacks a change from the log', async () => {
+  test('a Lightning replica with a damaged log still refuses a snapshot of an outdated database', async () => {
     await old.close();
     await server.close();
     truncateSync(join(cwd, 'replica/shop/1.log'), 20);

@@ -92,7 +92,7 @@ describe('lightning setup and check', () => {
     file.close();
   };
 
-  test('lightning setup keeps its key, and only the owner can read it', async () => {
+  test('running lightning setup again keeps its key, which only the owner can read', async () => {
     const first = await run(defineSetup, '--node', 'alice');
     expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.data['pin'])}`);
     expect(first.text.join('\n')).toMatch(/important-plugin=\/.*\/ledgerhold-lightning-plugin\.js/);
@@ -136,7 +136,7 @@ describe('lightning setup and check', () => {
     expect(await run(definePreStartCheckCommand)).toMatchObject({ exit: 0, data: { open: [] } });
   });
 
-  test('lightning check compares every row, and names the first that differs', async () => {
+  test('lightning check compares the database with the replica, and names the first differing row', async () => {
     await setUp();
     const { replica: address, ...own } = await readSettings(folder);
     if (address === undefined) throw new Error('no replica');
@@ -182,7 +182,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('lightning check refuses a node that was restored elsewhere, and reports one that is ahead of the restored one', async () => {
+  test('lightning check refuses to start a node that was restored elsewhere, and says if it is newer', async () => {
     await setUp();
     await store(3);
     const { replica: address, ...own } = await readSettings(folder);

@@ -7,7 +7,7 @@ import { expect, test } from '@jest/globals';
 import { getSpoolFolder, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 
-test('lightning status raises an alarm while changes are only in the spool', async () => {
+test('lightning status raises an alarm while changes are queued locally and not yet replicated', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-away-'));
   // It never answers as a replica.
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');

@@ -50,7 +50,7 @@ async function opened(vault: Config['vault'], destination = ON_AWS) {
 const given = { AccessKeyId: 'of-the-role', SecretAccessKey: 's', SessionToken: 't', Expiration: new Date(4e12) };
 
 describe('a member’s bucket on AWS, delivered to from one machine', () => {
-  test('a member’s bucket is accessed as the delivery role, limited to its prefix, never as the current user', async () => {
+  test('a consortium member’s bucket is accessed through a prefix-limited role, never as the user', async () => {
     sts.on(AssumeRoleCommand).resolves({ Credentials: given });
     const destination = await opened({ s3: OURS });
     expect(await destination.check()).toEqual([]);
@@ -67,7 +67,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     expect(s3.log.length).toBeGreaterThan(3);
   });
 
-  test('delivery stops without blaming the member if the role cannot be assumed', async () => {
+  test('uploads stop without blaming the consortium member if our IAM role cannot be assumed', async () => {
     sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('not authorized'), { name: 'AccessDenied' }));
     const destination = await opened({ s3: OURS });
     await expect(destination.check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
@@ -78,7 +78,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     { folder: './vault' },
     { s3: { bucket: 'vault', region: 'eu-central-1' } },
     { s3: { ...OURS, endpoint: 'http://127.0.0.1:9' } },
-  ])('delivery from the vault %j is refused before any call, since the allowed role is unknown', async (vault) => {
+  ])('uploading to members from the vault %j is refused at once, since the IAM role is unknown', async (vault) => {
     const destination = await opened(vault);
     const named = { name: 'OperatorAccountMissing', kind: 'usage', remedy: expect.stringContaining('docs/deliver.md') };
     await expect(destination.check()).rejects.toMatchObject(named);
@@ -97,7 +97,7 @@ test('a bucket on another S3 server is accessed as the current user, since roles
 });
 
 test.each(['bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const)(
-  'a folder destination cannot be combined with a bucket’s %s',
+  'a consortium member cannot be given both a folder and the bucket option %s',
   (flag) => {
     const loaded = { config: {}, path: (path: string) => path } as LoadedConfig;
     const meant = () => resolveDestination(loaded, 'bank-a', { folder: '/f', [flag]: 'x' });
@@ -141,7 +141,7 @@ describe('registering a bucket', () => {
     });
   });
 
-  test.each(['cn-north-1', 'us-gov-west-1'])('members add refuses a bucket in %s, of another partition', (region) => {
+  test.each(['cn-north-1', 'us-gov-west-1'])('members add refuses %s, of another AWS partition', (region) => {
     const meant = () => resolveDestination(loaded({ folder: '/v' }), 'bank-a', { ...flags, region });
     expect(meant).toThrow('another partition');
   });

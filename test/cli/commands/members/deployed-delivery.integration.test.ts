@@ -70,7 +70,7 @@ const check = async (faults: { name: string; message: string; remedy: string }[]
 };
 
 describe('members of a deployed network', () => {
-  test('on a deployed network, `members check` and `deliver` start the work on AWS, and do not claim that it finished', async () => {
+  test('on AWS, `members check` and `deliver` only start the work, and do not claim it finished', async () => {
     const added = await cli('members', 'add', 'bank-a', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_ASKED', state: 'invited', environmentBackupTarget: true });
     expect(starts()).toEqual(['bank-a_2']);
@@ -98,7 +98,7 @@ describe('members of a deployed network', () => {
       return found !== undefined && isDeliveryDue(found, new Date());
     };
 
-    test('a manual delivery retries failed members without waiting for their backoff', async () => {
+    test('on AWS, a manual `deliver` retries failed uploads to consortium members without backoff', async () => {
       await cli('members', 'add', 'bank-a', '--deliver');
       await check([]);
       expect(await fail('bank-a')).toBe(false);
@@ -106,7 +106,7 @@ describe('members of a deployed network', () => {
       expect(await isDueNow('bank-a')).toBe(true);
     });
 
-    test('a local delivery retries named members at once, and the others after their backoff', async () => {
+    test('a local `deliver` retries named consortium members at once, and the others after their backoff', async () => {
       await cli('members', 'add', 'bank-b', '--deliver');
       expect(await fail('bank-b')).toBe(false);
       expect((await cli('deliver')).json()).toMatchObject({ members: [{ outcome: 'later' }] });
@@ -115,7 +115,7 @@ describe('members of a deployed network', () => {
     });
   });
 
-  test('a suspended member is resumed only after a clean check', async () => {
+  test('uploads to a suspended consortium member resume only after its bucket passes a check', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([{ name: 'OVERWRITABLE', message: 'm', remedy: 'r' }]);
     const asked = await cli('members', 'resume', 'bank-a');
@@ -128,7 +128,7 @@ describe('members of a deployed network', () => {
     expect((await cli('members', 'resume', 'bank-a')).json()).toMatchObject({ code: 'ACTIVE' });
   });
 
-  test('unpausing a member starts a delivery at once, and pausing starts none', async () => {
+  test('unpausing a consortium member starts uploads at once, and pausing starts none', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     const started = starts();
@@ -139,7 +139,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toEqual([...started, 'bank-a_5']);
   });
 
-  test('each change to a member starts a check, but repeating a command within a minute starts only one', async () => {
+  test('each change to a consortium member starts one bucket check, even if the command is repeated', async () => {
     for (let n = 0; n < 2; n += 1) {
       const execution = expect.stringMatching(/:execution:ledgerhold-acme_Deliveries:bank-a_\d{8}T\d{4}_2$/);
       expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({
@@ -165,7 +165,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toHaveLength(5);
   });
 
-  test('members whose destination was emptied are asked to register again, and no delivery starts', async () => {
+  test('a consortium member whose bucket was emptied must register again before uploads resume', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     const emptied = { name: 'EMPTIED', message: 'm', remedy: 'Register it again: all is delivered anew.' };
@@ -187,7 +187,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toHaveLength(before.length + 1);
   });
 
-  test('members with folders are delivered to locally, while AWS serves the others', async () => {
+  test('consortium members with folders get their files locally, while AWS uploads to the others', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     expect((await cli('members', 'add', 'bank-b', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });

@@ -47,7 +47,7 @@ function deliver(haste: number) {
 const whole = (member: string) =>
   existsSync(join(fixture.cwd, member, 'ledgerhold/acme', member, 'chain/consortium/manifests/00000001.json'));
 
-test('a member with a hung disk is reported by name, and the program exits despite the stuck threads', async () => {
+test('a consortium member’s hung disk is reported, and the program exits despite stuck threads', async () => {
   const { printed, ended } = deliver(50);
   expect(await ended).toEqual({ code: 4, signal: null });
   expect(JSON.parse((await printed).trimEnd().split('\n').at(-1) ?? '')).toMatchObject({

@@ -61,7 +61,7 @@ const failCheck = (name: string) =>
     },
   });
 
-test('a member without a config can get a template, register, receive files, pause and leave', async () => {
+test('a consortium member needs no config to get a template, register, receive files, pause and leave', async () => {
   expect(await member('status')).toMatchObject({ exit: 0, code: 'NOT_REGISTERED' });
   expect(await member('template', '--for', 'terraform')).toMatchObject({
     prefix: 'ledgerhold/acme/bank-a/',
@@ -91,14 +91,14 @@ test('a member without a config can get a template, register, receive files, pau
   expect(await member('resume')).toMatchObject({ exit: 5, error: { remedy: expect.stringMatching(/member status/) } });
 });
 
-test('a member’s bucket template allows the delivery role of an operator in another Region', async () => {
+test('a consortium member’s bucket template admits the upload role of an operator in another Region', async () => {
   Object.assign(api.ports, { namedRegion: 'eu-north-1' });
   expect(await member('template', '--for', 'cdk')).toMatchObject({
     role: expect.stringMatching(/eu-north-1_Delivery$/),
   });
 });
 
-test('a failed or missing check, a suspension and a delivery backlog are each reported with a next step', async () => {
+test('a consortium member is told what to do about bucket checks, suspension or an upload backlog', async () => {
   expect((await run(['register', ...BUCKET], () => api.later(301))).exit).toBe(3);
   const failed = await run(['check'], () => failCheck('OVERWRITABLE'));
   expect([failed.exit, failed.stdout]).toEqual([1, expect.stringMatching(/OVERWRITABLE +it is so[^]*member check/)]);
@@ -121,7 +121,7 @@ test('a failed or missing check, a suspension and a delivery backlog are each re
   expect(await member('register', ...BUCKET)).toMatchObject({ exit: 5 });
 });
 
-test('a member’s commands change nothing on bad input', async () => {
+test('a consortium member’s self-service commands change nothing on bad input', async () => {
   for (const args of [
     ['register', '--bucket', 'No.Bucket', '--region', 'eu-west-1'],
     ['register', ...BUCKET, '--member', 'bank-b'],
@@ -145,7 +145,7 @@ test('a rejected AWS signature is reported without showing the session token', a
   expect(stderr).toMatch(/execute-api:Invoke/);
 });
 
-test('the member’s client retries a throttled read, ignores new fields, and accepts no redirect or foreign page', async () => {
+test('the member API client retries throttling, ignores new fields, and rejects redirects and HTML', async () => {
   await member('register', ...BUCKET, '--no-wait');
   const { status } = (await member('status')) as unknown as { status: { totals: object } };
   const answers: [number, string][] = [

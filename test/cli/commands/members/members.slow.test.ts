@@ -38,7 +38,7 @@ beforeEach(async () => {
 afterEach(async () => fixture[Symbol.asyncDispose]());
 
 describe('members of a network on one machine', () => {
-  test('registered members receive a copy that verifies with only the public key', async () => {
+  test('registered consortium members receive a backup copy that verifies with only the public key', async () => {
     const added = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     expect(added.json()).toMatchObject({ ok: true, code: 'CHECKED', environmentBackupTarget: false });
     expect((await cli('deliver')).json()).toMatchObject({ code: 'NOBODY_TO_DELIVER_TO' });
@@ -51,7 +51,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ ok: true, code: 'PROVEN' });
   });
 
-  test('registering a member again without changes checks its destination, and delivery continues', async () => {
+  test('registering a consortium member again unchanged rechecks its storage, and uploads continue', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const again = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
@@ -62,7 +62,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('`--again` delivers all missing files, and leaves existing ones unchanged', async () => {
+  test('`--again` sends a consortium member all missing files, and leaves existing ones unchanged', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const files = join(shareOf('bank-a'), 'chain/consortium');
@@ -77,7 +77,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('members that are in the config but not registered are reported', async () => {
+  test('consortium members that are in the config but not registered are reported', async () => {
     await fixture.configure('members: [ { id: bank-a, folder: ./bank-a } ]\n');
     expect((await cli('members', 'list')).json()).toMatchObject({ code: 'NO_MEMBERS', unregistered: ['bank-a'] });
     expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
@@ -87,7 +87,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('a removed member keeps its files, and gets no new ones', async () => {
+  test('a removed consortium member keeps its files, and gets no new ones', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const before = await readdir(join(shareOf('bank-a'), 'chain/consortium'));
@@ -97,7 +97,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'resume', 'bank-a')).json()).toMatchObject({ error: { name: 'MemberActRefused' } });
   });
 
-  test('a member whose disk is not mounted is refused, and nothing is written to the mount point', async () => {
+  test('a consortium member’s folder on an unmounted disk is refused, and nothing is written there', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await rename(join(fixture.cwd, 'bank-a'), join(fixture.cwd, 'away'));
     await mkdir(join(fixture.cwd, 'bank-a'));
@@ -114,7 +114,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('deliver')).json()).toMatchObject({ code: 'DELIVERED' });
   });
 
-  test('checking a member’s emptied folder again still reports the loss', async () => {
+  test('checking a consortium member’s emptied folder a second time still reports the loss', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     await rm(join(fixture.cwd, 'bank-a'), { recursive: true });
@@ -133,7 +133,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-a')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('a file that a member changed is TAMPERED at the next delivery, and is not overwritten', async () => {
+  test('a backup file that a consortium member changed is reported as TAMPERED, and not overwritten', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('members', 'add', 'bank-b', '--folder', 'bank-b', '--deliver');
     await cli('deliver');
@@ -150,7 +150,7 @@ describe('members of a network on one machine', () => {
     expect((await verified('bank-b')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('`serve` re-reads a member’s files within a week, and suspends the member if one has changed', async () => {
+  test('`serve` re-reads a consortium member’s files within a week, and stops uploads if one changed', async () => {
     for (const member of ['bank-a', 'bank-b']) await cli('members', 'add', member, '--folder', member, '--deliver');
     await cli('deliver');
     const [name = ''] = (await readdir(join(shareOf('bank-a'), 'chain/consortium'))).filter((each) => /rlp/.test(each));
@@ -171,7 +171,7 @@ describe('members of a network on one machine', () => {
     expect(await readFile(file, 'utf8')).toBe('other bytes');
   });
 
-  test('status shows each member’s state, lag, fault, remedy and next retry', async () => {
+  test('status shows each consortium member’s state, lag, fault, remedy and next retry', async () => {
     for (const member of ['bank-a', 'bank-b']) await cli('members', 'add', member, '--folder', member, '--deliver');
     now = new Date('2026-11-01T02:00:00Z');
     const before = (await runCli(['status', '--verbose'], { cwd: fixture.cwd, now: () => now })).stdout;
@@ -202,7 +202,7 @@ describe('members of a network on one machine', () => {
     expect(after).toMatch(/bank-b {2}active\n +delivered +3 chain files, /);
   });
 
-  test('a member with an altered registration is DAMAGED in status', async () => {
+  test('status shows a consortium member as DAMAGED if its registration was altered', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     await writeFile(join(fixture.cwd, 'vault/members/bank-a/00000002.json'), '{}');
     expect((await cli('status')).json()).toMatchObject({
@@ -211,7 +211,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('each member gets its receipts, whose signatures verify with only the public key', async () => {
+  test('each consortium member gets signed upload records that verify with only the public key', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     expect((await cli('members', 'receipts', 'bank-a')).json()).toMatchObject({ code: 'NO_RECEIPTS', receipts: [] });
     await cli('deliver');
@@ -249,7 +249,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'receipts', 'bank-x')).json()).toMatchObject({ error: { name: 'UsageError' } });
   });
 
-  test('each member gets the signed results of re-reading its files, along with its receipts', async () => {
+  test('each consortium member gets signed audit results for its files, along with its upload records', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const vault = createFolderVault(join(fixture.cwd, 'vault'));
@@ -308,7 +308,7 @@ describe('members of a network on one machine', () => {
     expect(await readdir(join(fixture.cwd, 'vault'))).not.toContain('members');
   });
 
-  test('another member’s folder is refused, even through a link, until that member leaves', async () => {
+  test('two consortium members cannot register the same folder at once, even through a symlink', async () => {
     await cli('members', 'add', 'bank-b', '--folder', 'bank-b');
     await symlink(join(fixture.cwd, 'bank-b'), join(fixture.cwd, 'link'));
     for (const folder of ['bank-b', 'link']) {
@@ -330,7 +330,7 @@ describe('members of a network on one machine', () => {
     return { exit: 'code' in ended ? ended.code : 0, json: JSON.parse(last) as object };
   };
 
-  test('the next check finds an emptied bucket, which is refilled after registering again', async () => {
+  test('a consortium member’s emptied bucket is detected, and refilled after it registers again', async () => {
     const before = { ...process.env };
     const s3 = await startFaultyS3();
     s3.memory.allows = isAllowedAddOnly;
@@ -358,7 +358,7 @@ describe('members of a network on one machine', () => {
     }
   });
 
-  test('an unreachable member is reported, and the others are still checked', async () => {
+  test('an unreachable consortium member is reported, and the others are still checked', async () => {
     const before = { ...process.env };
     const busy = createServer((_, answer) => answer.writeHead(503).end()).listen(0, '127.0.0.1');
     await once(busy, 'listening');
@@ -389,7 +389,7 @@ describe('members of a network on one machine', () => {
     }
   });
 
-  test('a member whose folder is missing fails its check, and gets nothing until it exists', async () => {
+  test('a consortium member whose folder is missing fails its check, and gets nothing until it exists', async () => {
     const added = await cli('members', 'add', 'bank-a', '--folder', 'nowhere', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_FAILED', check: { faults: [{ name: 'NO_SUCH_FOLDER' }] } });
     expect(added.exit).toBe(1);
@@ -398,7 +398,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'check', 'bank-a')).json()).toMatchObject({ code: 'CHECKED' });
   });
 
-  test('too many registrations in a day are refused until the next day', async () => {
+  test('a consortium member that registers too often in one day is refused until the next', async () => {
     for (let n = 0; n < 10; n++) await cli('members', 'add', 'bank-a', '--folder', n % 2 === 0 ? 'bank-b' : 'bank-c');
     const refused = await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     expect(refused.json()).toMatchObject({ error: { name: 'TooManyActs' } });

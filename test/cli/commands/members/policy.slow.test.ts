@@ -191,17 +191,17 @@ describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind
     ]);
   });
 
-  test('the member’s template lets the delivery role add objects under the prefix, and gives the member full control', async () => {
+  test('the bucket template lets our role add objects under one prefix, and gives the owner full control', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...ALLOWED, S3_KEYS])).denied).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...ALLOWED, OWN_KEY, READ])).denied).toEqual([]);
   });
 
-  test('the member’s template admits nobody else, and allows the delivery role nothing else', async () => {
+  test('a consortium member’s bucket template grants nothing beyond what our upload role needs', async () => {
     expect((await evaluateCases(plain.bucketPolicy, [...DENIED, OWN_KEY, READ])).allowed).toEqual([]);
     expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
   });
 
-  test('the delivery role gains nothing from a broader statement in the same bucket policy', async () => {
+  test('our upload role gains nothing from a broader statement in the same bucket policy', async () => {
     const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
     expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
     expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
@@ -236,7 +236,7 @@ describe('the key that a template makes', () => {
   ];
 
   test.each(TEMPLATES.filter(([kind]) => kind !== 'json'))(
-    'the KMS key in the template for %s belongs to the member, and we may use it only through S3 for this bucket',
+    'the bucket template for %s lets us use the owner’s KMS key only through S3, for this bucket',
     async (kind, parse, _plainly, fully) => {
       const { keyPolicy = { Version: '2012-10-17', Statement: [] } } = await reads(parse, ['--for', kind, ...fully]);
       expect((await evaluateCases(keyPolicy, MAY)).denied).toEqual([]);
@@ -246,7 +246,7 @@ describe('the key that a template makes', () => {
 });
 
 describe('the Terraform module', () => {
-  test('the Terraform module blocks public access, keeps versions, locks objects, and aborts unfinished uploads', async () => {
+  test('the Terraform bucket is private, versioned and locked, and aborts unfinished uploads', async () => {
     const { blocks } = parseTerraformModule((await cli('--for', 'terraform', ...BANK_C, ...ALL)).stdout);
     const of = (type: string) => blocks[`resource.${type}.ledgerhold`];
     expect(of('aws_s3_bucket')).toMatchObject({
@@ -299,19 +299,19 @@ function hasTerraform(): boolean {
 }
 
 describe('ledgerhold members policy', () => {
-  test('members policy prints only the template, for the configured bucket', async () => {
+  test('`members policy` prints only the template for a consortium member’s configured bucket', async () => {
     const { exit, stdout, stderr } = await cli('--for', 'json', '--member', 'bank-a');
     expect({ exit, stderr }).toEqual({ exit: 0, stderr: '' });
     expect(JSON.stringify(JSON.parse(stdout))).toContain('arn:aws:s3:::bank-a-ledger/ledgerhold/acme/bank-a/*');
   });
 
-  test('members policy uses the only member if none is named', async () => {
+  test('`members policy` defaults to the only consortium member if none is named', async () => {
     await writeFile(join(cwd, 'one.yaml'), CONFIG.replace(/^ {2}- \{ id: bank-f.*$/m, ''));
     const { json } = await cli('--for', 'terraform', '--config', 'one.yaml', '--json');
     expect(json()).toMatchObject({ ok: true, member: 'bank-a', bucket: 'bank-a-ledger' });
   });
 
-  test('members policy --json has the member, the location, the role and the same template', async () => {
+  test('`members policy --json` prints the member, bucket location, IAM role and bucket template', async () => {
     const { json } = await cli('--for', 'cloudformation', '--member', 'bank-a', '--json');
     expect(json()).toEqual({
       ok: true,
@@ -326,7 +326,7 @@ describe('ledgerhold members policy', () => {
     });
   });
 
-  test('with Regional names, members policy admits that Region’s role and uses another bucket and stack', async () => {
+  test('with the Region in resource names, `members policy` uses that Region’s role, bucket and stack', async () => {
     const further = CONFIG.replace(`region: ${REGION} }`, 'region: us-east-1, regionInNames: true }');
     await writeFile(join(cwd, 'further.yaml'), further);
     const ours = role(OPERATOR, 'ledgerhold-acme_us-east-1_Delivery');
@@ -344,7 +344,7 @@ describe('ledgerhold members policy', () => {
     expect(formed.Resources.Bucket.Properties.BucketNamePrefix).toBe('ledgerhold-us-east-1-acme-bank-c');
   });
 
-  test('members policy says what an existing key must allow, since the template does not change it', async () => {
+  test('`members policy` says what an existing KMS key must allow, since its template leaves it alone', async () => {
     const args = ['--for', 'cloudformation', ...BANK_C, '--kms', KEY];
     const { keyStatement } = (await cli(...args, '--json')).json();
     expect((await cli(...args)).stderr).toContain(JSON.stringify(keyStatement));
@@ -393,7 +393,7 @@ describe('ledgerhold members policy', () => {
     expect((await cli('--for', 'cdk', ...BANK_C)).stderr).toContain('no member bank-c yet');
   });
 
-  test('members policy needs the account that deliveries come from', async () => {
+  test('`members policy` needs the AWS account that uploads the backups', async () => {
     await writeFile(join(cwd, 'nowhere.yaml'), CONFIG.replace(/^aws: .*$/m, ''));
     const { exit, stderr } = await cli('--for', 'cdk', '--member', 'bank-a', '--config', 'nowhere.yaml');
     expect(exit).toBe(2);

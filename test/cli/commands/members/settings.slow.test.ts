@@ -33,7 +33,7 @@ const sealAnother = async () => {
 };
 
 describe('the operator changes a member’s settings', () => {
-  test('pausing does not suspend a member, and resuming delivers exactly what is missing', async () => {
+  test('a paused consortium member is not suspended, and gets exactly the missing files on resuming', async () => {
     await cli('deliver');
     expect((await cli('members', 'set', 'bank-a', '--no-target')).json()).toMatchObject({
       ok: true,
@@ -49,7 +49,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await filesOf('another')).toHaveLength(1);
   });
 
-  test('a member’s chains can be limited, and reset to all', async () => {
+  test('a consortium member can subscribe to only some chains, and then to all again', async () => {
     await sealAnother();
     const narrowed = await cli('members', 'set', 'bank-a', '--chains', 'another');
     expect(narrowed.json()).toMatchObject({ code: 'ACTIVE', environmentBackupTarget: true, chains: ['another'] });
@@ -66,7 +66,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await filesOf('consortium')).toHaveLength(3);
   });
 
-  test('setting a member’s option to its current value writes no new version', async () => {
+  test('setting a consortium member’s option to its current value records no change', async () => {
     const before = await versions();
     expect((await cli('members', 'set', 'bank-a', '--target', '--all-chains')).json()).toMatchObject({
       code: 'ACTIVE',
@@ -90,7 +90,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await versions()).toBe(before);
   });
 
-  test('settings cannot be changed after a member left, and do not end a suspension', async () => {
+  test('a consortium member’s settings cannot be changed after it left, and never lift a suspension', async () => {
     await cli('members', 'suspend', 'bank-a');
     expect((await cli('members', 'set', 'bank-a', '--target')).json()).toMatchObject({ code: 'SUSPENDED' });
     await cli('members', 'remove', 'bank-a');
@@ -106,7 +106,7 @@ describe('bad input', () => {
     ['no name', '', 'UsageError', 2],
     ['a folder in the place of a receipt', 'taken', 'FileExists', 2],
     ['a pipe in the place of a receipt', 'piped', 'FileExists', 2],
-  ])('writing receipts into %s fails at once with a named error', async (_, out, name, exit) => {
+  ])('writing upload records into %s fails at once with a named error', async (_, out, name, exit) => {
     await mkdir(join(fixture.cwd, 'taken/00000001.json'), { recursive: true });
     await mkdir(join(fixture.cwd, 'piped'));
     execFileSync('mkfifo', [join(fixture.cwd, 'piped/00000001.json')]);
@@ -125,13 +125,13 @@ describe('bad input', () => {
   );
 });
 
-test('the member’s name is enough to register the same destination again', async () => {
+test('a consortium member can be registered again by name alone, with the same bucket or folder', async () => {
   await cli('deliver');
   expect((await cli('members', 'add', 'bank-a', '--again', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
   expect((await cli('deliver')).json()).toMatchObject({ members: [{ outcome: 'whole', objects: expect.any(Number) }] });
 });
 
-test('a delivery that finds a damaged receipt still reports the other members’ results', async () => {
+test('one consortium member’s damaged upload record does not hide the other members’ results', async () => {
   await mkdir(join(fixture.cwd, 'bank-b'));
   await cli('members', 'add', 'bank-b', '--folder', 'bank-b', '--deliver');
   await mkdir(join(fixture.cwd, 'vault/deliveries/bank-a'), { recursive: true });

@@ -35,7 +35,7 @@ const getFindings = ({ json }: Awaited<ReturnType<typeof verify>>) => (json() as
 const codes = (result: Awaited<ReturnType<typeof verify>>) => getFindings(result).map(({ code }) => code);
 
 describe('a member that verifies repeatedly', () => {
-  test('verify passes a history that has grown since the last run, and saves how far it got', async () => {
+  test('verify accepts backups added since its last run, and saves how far it got', async () => {
     await member('bank-a', 2);
     const first = await visit('bank-a');
     expect(first).toMatchObject({ exit: 0 });
@@ -53,7 +53,7 @@ describe('a member that verifies repeatedly', () => {
   test.each([
     ['shorter', 2],
     ['gone', 0],
-  ])('verify detects a history that is %s, and keeps the earlier state', async (_, upTo) => {
+  ])('verify detects a backup history that is %s, and keeps its earlier state file', async (_, upTo) => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -70,7 +70,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('verify detects that the history it saw was replaced', async () => {
+  test('verify detects that the backups it saw last time were replaced', async () => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -103,7 +103,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe('{"format":"ledgerhold/seen/1"');
   });
 
-  test('of two concurrent verify runs, the state of the one that saw more is kept', async () => {
+  test('of two concurrent verify runs, the one that saw more backups keeps its state file', async () => {
     await member('early', 2);
     await member('late');
     const ends = await Promise.all(['late', 'early', 'late', 'early'].map(visit));
@@ -112,7 +112,7 @@ describe('a member that verifies repeatedly', () => {
     expect(JSON.parse(await memory())).toMatchObject({ chains: [{ seals: [{}, {}, { seq: 3 }] }] });
   });
 
-  test('verify reports that a concurrent run saw another history, and keeps that run’s state file', async () => {
+  test('verify reports that a concurrent run saw different backups, and keeps that run’s state file', async () => {
     await member('bank-a');
     await member('other', 3, forked);
     await visit('other');
@@ -138,7 +138,7 @@ describe('a member that verifies repeatedly', () => {
 });
 
 describe('comparing two members’ copies', () => {
-  test('members that received different histories find the first manifest that differs', async () => {
+  test('comparing two consortium members’ diverged backups finds the first manifest that differs', async () => {
     await member('bank-a');
     await member('bank-b', 3, forked);
     const exported = join(cwd, 'export/chain/consortium');
@@ -152,7 +152,7 @@ describe('comparing two members’ copies', () => {
     }
   });
 
-  test('members with the same history pass, and one that is behind is reported', async () => {
+  test('comparing two consortium members’ matching backups passes, and reports if one is behind', async () => {
     await member('bank-a');
     await member('bank-b');
     await member('slow', 1);
@@ -176,7 +176,7 @@ describe('comparing two members’ copies', () => {
     expect(text.stdout).toMatch(/^Verified 1 chain /);
   });
 
-  test('unsigned documents cannot be used as evidence against another member', async () => {
+  test('`verify --compare` answers unknown if the other copy is not signed by a trusted key', async () => {
     await member('bank-a');
     const strangers = await createThreeRunHistory();
     await member('strange', 3, strangers.vault);
@@ -184,7 +184,7 @@ describe('comparing two members’ copies', () => {
     expect([found.exit, codes(found)]).toEqual([3, ['OTHER_UNPROVEN']]);
   });
 
-  test('copies of different networks, and empty ones, are not compared', async () => {
+  test('`verify --compare` does not compare an empty vault, or one of another network', async () => {
     await member('bank-a');
     await visit('bank-a');
     await writeFile(join(cwd, 'beta.json'), (await memory()).replace('"acme"', '"beta"'));
@@ -197,7 +197,7 @@ describe('comparing two members’ copies', () => {
     }
   });
 
-  test('comparing two members’ copies reports if they have different signing keys', async () => {
+  test('comparing two consortium members’ backups reports if their signing keys differ', async () => {
     await member('bank-a');
     await writeFile(join(cwd, 'public-key.pem'), generateKeys().publicKey);
     expect((await visit('bank-a')).exit).toBe(1);

@@ -81,7 +81,7 @@ if (binary === undefined) {
       }
     }
 
-    test('a member’s bucket is verified with the member’s own credentials, and with nobody else’s', async () => {
+    test('a consortium member verifies its bucket with its own credentials, and with nobody else’s', async () => {
       const own = await verify('bank-a');
       expect(own.exit).toBe(0);
       expect(own.json()).toMatchObject({ code: 'PROVEN', remembered: { written: true }, heads: [{ seq: 3 }] });
@@ -90,7 +90,7 @@ if (binary === undefined) {
       expect(foreign.json()).toMatchObject({ error: { name: 'VaultUnavailable' } });
     });
 
-    test('a member’s bucket is compared with another member’s saved state, and with its manifests if they are readable', async () => {
+    test('verify compares a consortium member’s bucket with another’s state file or manifests', async () => {
       expect((await verify('bank-b')).exit).toBe(0);
       const byFile = await verify('bank-a', '--quick', '--compare', 'bank-b.json');
       expect(byFile.exit).toBe(1);

@@ -34,7 +34,7 @@ async function grow(): Promise<void> {
 }
 
 describe('a witness on one machine', () => {
-  test('a manifests-only member is listed as a witness, and receives no chain files', async () => {
+  test('a consortium member can subscribe to manifests only, and then receives no block files', async () => {
     expect(await filesOf('bank-a')).toEqual([]);
     const { members } = (await cli('members', 'list')).json() as { members: object[] };
     expect(members).toMatchObject([{ chainFiles: false, progress: 1, totals: { files: 0 } }]);
@@ -46,7 +46,7 @@ describe('a witness on one machine', () => {
     }
   });
 
-  test('a witness can verify everything but the chain files, with its own option and result code', async () => {
+  test('a copy with only manifests passes `verify --no-chain-files`, and fails a full verify', async () => {
     const proven = await verify('bank-a', '--no-chain-files', '--remember', 'seen.json');
     expect(proven.exit).toBe(0);
     expect(proven.json()).toMatchObject({ ok: true, code: 'WITHOUT_CHAIN_FILES', remembered: { written: true } });
@@ -67,7 +67,7 @@ describe('a witness on one machine', () => {
     ['a record', 'records', 'RECORD_MISSING'],
     ['the evidence', 'runs', 'EVIDENCE_CHANGED'],
     ['a signature', 'manifests/.sig', 'SIGNATURE_MISSING'],
-  ])('a manifests-only member detects the loss of %s', async (_what, where, code) => {
+  ])('a consortium member that receives only manifests detects the loss of %s', async (_what, where, code) => {
     const [folder = '', ending = ''] = where.split('/');
     const under = join(shareOf('bank-a'), 'chain/consortium', folder);
     const [name = ''] = (await readdir(under)).filter((each) => each.endsWith(ending));
@@ -76,7 +76,7 @@ describe('a witness on one machine', () => {
     expect([found.exit, JSON.stringify(found.json())]).toEqual([1, expect.stringContaining(`"${code}"`)]);
   });
 
-  test('a manifests-only member detects a history that was rolled back between runs, or differs from another member’s', async () => {
+  test('manifests alone reveal backups that were rolled back, or differ from another consortium member’s', async () => {
     await grow();
     const visit = (...args: string[]) => verify('bank-a', '--no-chain-files', ...args);
     expect((await visit('--remember', 'seen.json')).exit).toBe(0);
@@ -98,7 +98,7 @@ describe('a witness on one machine', () => {
     expect([fork.exit, JSON.stringify(fork.json())]).toEqual([1, expect.stringContaining('HISTORY_FORKED')]);
   });
 
-  test('a manifests-only member that opts in to chain files gets just those, and then has a full copy', async () => {
+  test('a consortium member that had only manifests gets just the missing block files on opting in', async () => {
     expect((await cli('members', 'set', 'bank-a')).json()).toMatchObject({ error: { name: 'UsageError' } });
     expect((await cli('members', 'set', 'bank-a', '--chain-files')).json()).toMatchObject({
       ok: true,

@@ -84,7 +84,7 @@ describe('after a restore in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a second restore, from a backup of the first instance, replaces the instance in use', async () => {
+  test('a second RDS restore replaces the instance in use, even from the original instance’s backup', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -100,7 +100,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
-  test('after an earlier plan is applied again, backups refuse the instance that the later plan created', async () => {
+  test('after reapplying an earlier restore plan, backups refuse the RDS instance from the later one', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -114,7 +114,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/3' });
   });
 
-  test('a restored instance with the old name is backed up once the operator confirms it', async () => {
+  test('a restored RDS instance that reuses the old name is backed up once the operator confirms it', async () => {
     await using network = await startBank();
     expect((await restore(network, 'plan.json')).stderr).toContain('restore resume --node bank --reuse-address');
     expect(await network.cli('restore', 'resume')).toMatchObject({ exit: 5 });
@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('a restore without a `moved` entry refuses the old instance, and only warns if backups have followed', async () => {
+  test('with an incomplete restore log, backups refuse the old RDS instance, but later only warn', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');
@@ -142,7 +142,7 @@ describe('after a restore in RDS', () => {
     expect(await readWarnings()).toEqual([]);
   });
 
-  test('a storage setting that RDS refuses does not stop the restore, and each apply reports it', async () => {
+  test('a storage setting that RDS refuses is reported by each `restore apply`, but does not stop it', async () => {
     await using network = await startBank({ StorageType: 'io2', Iops: 9000 });
     network.rds.onCall(({ params }) => ('Iops' in params ? { code: 'StorageTypeNotSupported' } : undefined));
     const named = /StorageTypeNotSupported.*by hand: storage type io2; 9000 IOPS/;
@@ -212,7 +212,7 @@ describe('during a restore of several nodes', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('backups resume when everything that was applied is undone', async () => {
+  test('backups resume once every applied restore plan is undone', async () => {
     await using network = await planLoss();
     for (const node of ['sync', 'bank']) await apply(network, node, '--fenced');
     await apply(network, 'bank', '--fenced', '--undo');
@@ -221,7 +221,7 @@ describe('during a restore of several nodes', () => {
     for (const node of ['bank', 'sync']) expect(await network.backUp(node)).toMatchObject({ set: `${node}/2` });
   });
 
-  test('`restore resume` ends an abandoned restore for one node, without the plans', async () => {
+  test('`restore resume` lets one node be backed up again after an abandoned restore', async () => {
     await using network = await planLoss();
     await apply(network, 'sync', '--fenced');
     expect(await network.cli('restore', 'resume', '--node', 'bank')).toMatchObject({ exit: 0 });
@@ -229,7 +229,7 @@ describe('during a restore of several nodes', () => {
     await expect(network.backUp('sync')).rejects.toMatchObject(unfinished);
   });
 
-  test('applying one plan without its network.json blocks only that node’s backups, and says so', async () => {
+  test('applying a restore plan without its network.json blocks only that node’s backups, and says so', async () => {
     await using network = await planLoss();
     await copyFile(join(network.folder, 'lost/sync-1.json'), join(network.folder, 'alone.json'));
     const { stderr } = await network.cli('restore', 'apply', 'alone.json', '--fenced');

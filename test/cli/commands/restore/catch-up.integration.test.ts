@@ -58,7 +58,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true, force: true }));
 
-test('verify detects that the vault has diverged from the second vault, and catch-up repairs it', async () => {
+test('verify detects that the primary and off-site vaults have diverged, and `catch-up` repairs it', async () => {
   await forkFromSecondVault();
   expect(await run('verify')).toMatchObject({ exit: 1, findings: [{ code: 'VAULT_BEHIND' }] });
   const before = await listFiles('vault');
@@ -70,7 +70,7 @@ test('verify detects that the vault has diverged from the second vault, and catc
   expect(await run('catch-up')).toMatchObject({ exit: 0, code: 'UP_TO_DATE' });
 });
 
-test('a changed file in the second vault fails verify, and catch-up copies nothing from there', async () => {
+test('a changed file in the off-site vault fails verify, and `catch-up` copies nothing from there', async () => {
   await forkFromSecondVault();
   const file = join(
     cwd,
@@ -87,7 +87,7 @@ test('a changed file in the second vault fails verify, and catch-up copies nothi
   );
 });
 
-test('a member with newer backups than the vault gets nothing and stays active, and the vault catches up from it', async () => {
+test('a rolled-back vault sends nothing to a consortium member with newer backups, and recovers them', async () => {
   await mkdir(join(cwd, 'a'));
   await run('members', 'add', 'bank-a', '--folder', join(cwd, 'a'), '--deliver');
   await run('deliver');
@@ -102,7 +102,7 @@ test('a member with newer backups than the vault gets nothing and stays active, 
   expect(await run('verify', '--all')).toMatchObject({ exit: 0, chains: [{ head: { number: 7 } }] });
 });
 
-test('catch-up fails if there is no copy to catch up from', async () => {
+test('`catch-up` fails if there is no other copy of the vault to recover backups from', async () => {
   expect(await run('catch-up')).toMatchObject({ exit: 2 });
   expect(await run('catch-up', '--from', './nothing')).toMatchObject({ exit: 2 });
 });

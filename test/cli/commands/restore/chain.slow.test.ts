@@ -69,7 +69,7 @@ beforeAll(async () => {
 });
 
 describe('restore plan of a chain', () => {
-  test('a chain’s restore plan lists the files from genesis on, the commands, and what the files do not contain', async () => {
+  test('a chain’s restore plan lists the block files, the commands, and what the backup lacks', async () => {
     const { exit, json, stdout } = await plan('vault', 'plan.json', '--datadir', '/new', '--genesis', 'genesis.json');
     expect([exit, stdout.split('\n').length]).toEqual([0, 2]);
     expect(json()).toMatchObject({
@@ -92,23 +92,20 @@ describe('restore plan of a chain', () => {
     ['1.13.15', '{"config":{"clique":{"period":1}}}', undefined],
     ['1.17.8', '{"config":{"terminalTotalDifficulty":0}}', undefined],
     ['nothing', '{"config":{"ethash":{}}}', 'geth 1.14 and later support only proof of stake'],
-  ])(
-    'a chain’s restore plan reports whether geth %s and %s are compatible, and refuses apply before it begins',
-    async (...it) => {
-      const [version, genesis, hazard] = it;
-      await writeFile(join(folder, 'version.json'), genesis);
-      const geth = ['--binary', client.binary, '--genesis', 'version.json'];
-      const env = { TOY_VERSION: version };
-      const { json } = await cli(
-        ['restore', 'plan', ...flags('vault'), '--out', `geth-${version}.json`, '--client', 'geth', ...geth],
-        env,
-      );
-      await rm(join(folder, `geth-${version}.json`), { force: true });
-      const { hazards } = json()['plan'] as { readonly hazards: readonly string[] };
-      const reported = hazards.filter((each) => each.includes('proof of')).join();
-      expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
-    },
-  );
+  ])('a chain’s restore plan says whether geth %s and %s are compatible, and apply refuses early', async (...it) => {
+    const [version, genesis, hazard] = it;
+    await writeFile(join(folder, 'version.json'), genesis);
+    const geth = ['--binary', client.binary, '--genesis', 'version.json'];
+    const env = { TOY_VERSION: version };
+    const { json } = await cli(
+      ['restore', 'plan', ...flags('vault'), '--out', `geth-${version}.json`, '--client', 'geth', ...geth],
+      env,
+    );
+    await rm(join(folder, `geth-${version}.json`), { force: true });
+    const { hazards } = json()['plan'] as { readonly hazards: readonly string[] };
+    const reported = hazards.filter((each) => each.includes('proof of')).join();
+    expect(reported).toEqual(hazard === undefined ? '' : expect.stringContaining(hazard));
+  });
 
   test('a chain restore refuses a geth version that no longer supports this kind of chain', async () => {
     await writeFile(join(folder, 'clique.json'), '{"config":{"clique":{"period":1}}}');
@@ -121,7 +118,7 @@ describe('restore plan of a chain', () => {
     expect(existsSync(join(folder, 'clique'))).toBe(false);
   });
 
-  test('the plan for a legacy IBFT chain comes with the converted genesis file that GoQuorum needs', async () => {
+  test('a legacy IBFT chain’s restore plan includes the converted genesis file that GoQuorum needs', async () => {
     await writeFile(join(folder, 'ibft.json'), '{"config":{"chainId":1,"istanbul":{"epoch":50,"policy":0}}}');
     const args = [
       'restore',
@@ -151,7 +148,7 @@ describe('restore plan of a chain', () => {
     expect([exit, json()]).toMatchObject([2, { error: { name: 'UsageError' } }]);
   });
 
-  test('without a public key, the plan is refused unless that risk is accepted', async () => {
+  test('a chain’s restore plan is refused without a public key, unless that risk is accepted', async () => {
     const args = ['restore', 'plan', '--vault', 'vault', '--client', 'geth'];
     expect((await cli(args)).exit).toBe(3);
     const accepted = await cli([...args, '--accept', 'unproven', '--out', 'accepted.json']);
@@ -162,7 +159,7 @@ describe('restore plan of a chain', () => {
 describe('restore apply of a chain', () => {
   const blocks = () => Buffer.concat(fixture.node.chain.blocks as Uint8Array[]);
 
-  test('a chain restore imports every block in order into a new folder, joined and decompressed, and checks the head', async () => {
+  test('a chain restore imports every block in order into a new folder, and checks the head', async () => {
     await plan('vault', 'good.json');
     const { exit, json } = await apply('good.json', 'restored');
     expect([exit, json()]).toMatchObject([0, { code: 'RESTORED', head: { number: 9, client: 'Toy/v1' } }]);
@@ -206,7 +203,7 @@ describe('restore apply of a chain', () => {
     expect(await client.verbs()).toHaveLength(before);
   });
 
-  test('a chain restore leaves the folder empty when the client rejects blocks, and shows the client’s message', async () => {
+  test('if the client rejects blocks, a chain restore shows why and leaves the folder empty', async () => {
     const refused = Buffer.from(fixture.node.chain.blocks[5] ?? []).toString('hex');
     const { exit, json } = await apply('good.json', 'refused', { TOY_REFUSES: refused });
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ImportRefused' } }]);
@@ -254,7 +251,7 @@ describe('restore apply of a chain', () => {
     expect(JSON.stringify(json())).toContain('its SHA-256 is different');
   });
 
-  test('a chain restore follows the plan if new blocks have arrived, and refuses it if the chain has dropped its blocks', async () => {
+  test('a chain’s restore plan stays valid after new blocks, but not after its blocks are replaced', async () => {
     await plan('vault', 'before.json');
     fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(2, 1));
     await fixture.run('two');
@@ -329,7 +326,7 @@ nodes:
   const drill = (env: Readonly<Record<string, string>> = {}) =>
     cli(['drill', '--dir', 'drills'], { TOY_HEAD: headNow(), ...env });
 
-  test('a restore test with the config’s settings passes, is recorded and signed, and cleans up', async () => {
+  test('a chain’s restore test uses the config’s settings, stores a signed result, and cleans up', async () => {
     const { exit, json } = await drill();
     expect([exit, json()]).toMatchObject([
       0,
@@ -354,7 +351,7 @@ nodes:
     expect(await readdir(join(folder, 'drills'))).toEqual([]);
   });
 
-  test('a chain’s restore test fails if a record was changed after the backup', async () => {
+  test('a chain’s restore test fails if a block file’s metadata was changed after the backup', async () => {
     const record = join(folder, 'vault/chain/consortium/records/one-block-0-3.rlp.zst.json');
     const text = await readFile(record, 'utf8');
     await writeFile(record, text.replace('"transactions":8', '"transactions":9'));

@@ -98,7 +98,7 @@ describe('the backup that a restore chooses', () => {
     expect((await plan('--full', '--set', '3')).json()).toMatchObject({ code: 'NO_SAFE_SET' });
   });
 
-  test('restore skips a backup with a missing file, without judging its order', async () => {
+  test('restore skips a backup with a missing file, and gives only that as the reason', async () => {
     await rm(inVault(`sets/toy-1/runs/${SLOTS[2]}/1/app.bin`));
     expect((await plan()).json()['passedOver']).toEqual([
       { id: 'toy-1/3', why: [expect.stringMatching(/^the vault does not have .*app.bin$/)] },
@@ -133,7 +133,7 @@ describe('the backup that a restore chooses', () => {
 });
 
 describe('a vault that holds other nodes too', () => {
-  test('restore uses the config’s only node unless another is named', async () => {
+  test('restore defaults to the config’s only node if none is named', async () => {
     const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-'));
     const keys = generateKeys();
     const run = Run.shape.components.parse(components);

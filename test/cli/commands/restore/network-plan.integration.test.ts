@@ -100,7 +100,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   });
   const AHEAD = 'bank/participant: it is 10.000000 s ahead of sync/sequencer of sync/1';
 
-  test('without a config, the plans choose consistent backups, and name the members', async () => {
+  test('without a config, restore plans choose consistent backups, and list the sequencer’s participants', async () => {
     expect((await planFromVault('--lost', 'bank', 'sync', '--json')).json()).toMatchObject({
       plans: [
         {
@@ -119,7 +119,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a plan for a backup that is ahead of its sequencer’s warns, also in its runbook', async () => {
+  test('a restore plan and its runbook warn if the backup is ahead of the sequencer’s backup', async () => {
     const warning = 'no backup of sync fits with this plan: restoring both would fork the network';
     expect(await planFromVault('--set', 'bank/2', '--runbook')).toMatchObject({
       exit: 0,
@@ -135,14 +135,14 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
   });
 
-  test('the printed command to plan a sequencer that is not in the config works', async () => {
+  test('the suggested command for planning the restore of a sequencer outside the config works', async () => {
     await writeConfig({ bank: ['participant'] });
     const [, printed = ''] = /`ledgerhold (restore plan --set sync.*?)`/.exec((await plan()).stdout) ?? [];
     const { json } = await runCli([...printed.split(' '), '--json'], { cwd: folder, now: () => new Date(clock) });
     expect(json()).toMatchObject({ set: 'sync/1', otherNodes: [{ node: 'bank', set: 'bank/1' }] });
   });
 
-  test('a sequencer’s backups under its former name do not force a member onto an older backup', async () => {
+  test('a renamed sequencer’s old backups do not force a participant back to an older backup', async () => {
     await backUp('renamed', sequencer(40));
     expect((await planFromVault('--node', 'bank', '--json')).json()).toMatchObject({
       set: 'bank/2',
@@ -150,7 +150,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a member’s plan matches the backup that its sequencer’s plan chose, not the newest one', async () => {
+  test('a participant’s restore plan fits the sequencer backup being restored, not the newest one', async () => {
     await backUp('sync', sequencer(40));
     const files = await readdir(join(folder, 'vault'), { recursive: true });
     const damaged = join(
@@ -181,7 +181,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   test.each<[string, Record<string, string[]>, string]>([
     ['in the config', { sync: ['sequencer'] }, 'bank/participant: it is later than sync/sequencer of sync/1'],
     ['only in the vault', {}, 'no backup of sync fits with this plan'],
-  ])('a point in a self-hosted server’s log is compared with a sequencer %s', async (_, others, caution) => {
+  ])('a self-hosted point-in-time restore is checked against a sequencer %s', async (_, others, caution) => {
     await writeConfig({ bank: ['participant'], ...others });
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(
@@ -200,12 +200,12 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     });
   });
 
-  test('a plan compares with a sequencer’s backup if the sequencer is unreachable', async () => {
+  test('a restore plan checks against the sequencer’s backup if the live sequencer is unreachable', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
 
-  test('the network plan warns only of members outside the config, and lists what a new server needs', async () => {
+  test('a restore plan warns only of unconfigured participants, and lists what a new server needs', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     const { stdout } = await plan('--lost', 'sync', 'bank', '--out', 'night');
     for (const text of [stdout, await readFile(join(folder, 'night/runbook.md'), 'utf8')]) {
@@ -216,7 +216,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   });
 });
 
-test('an app is restored only with a participant that it belongs to and can catch up with', async () => {
+test('a restore plan skips a participant backup that has pruned events its app still needs', async () => {
   await writeConfig({ bank: ['app', 'participant'] });
   await backUp('bank', app(10), participant(10));
   await backUp('bank', participant(50, { servesFrom: [offset('ledger-end', 40)] }));
@@ -239,7 +239,7 @@ describe('backups of 35 days ago', () => {
     clock += 35 * DAY_MS;
   };
 
-  test('old backups are used if the sequencer is restored with its members', async () => {
+  test('backups past the age limit are allowed if the sequencer is restored with its participants', async () => {
     await backUpAll(sequencer(20));
     expect((await planFromVault('--json')).json()).toMatchObject({ set: 'all/1', plan: WAIVED });
     expect(await planFromVault('--only', 'app')).toMatchObject({
@@ -255,7 +255,7 @@ describe('backups of 35 days ago', () => {
     ['another sequencer may have gone on', sequencer(20, { peers: ['SEQ::other'] }), ''],
     ['the backup does not list the members', sequencer(20, { members: undefined }), ''],
     ['the config has a limit of its own', sequencer(20), 'maxSetAge: 20 days, '],
-  ])('old backups need explicit acceptance if %s, and the plan says how', async (_, source, limit) => {
+  ])('restoring backups past the age limit needs `--accept old` if %s', async (_, source, limit) => {
     await backUpAll(JSON.parse(JSON.stringify(source)));
     await writeConfig({ all: ['app', 'participant', 'sequencer'] }, limit);
     expect(await plan('--lost', 'all')).toMatchObject({
@@ -265,7 +265,7 @@ describe('backups of 35 days ago', () => {
     expect(await plan('--lost', 'all', '--accept', 'old')).toMatchObject({ exit: 0 });
   });
 
-  test('a member’s old backups are used without a config if its sequencer is named as lost', async () => {
+  test('without a config, a participant’s over-age backups are allowed if its sequencer is also lost', async () => {
     await backUp('bank', participant(10));
     await backUp('sync', sequencer(20));
     clock += 35 * DAY_MS;
@@ -275,7 +275,7 @@ describe('backups of 35 days ago', () => {
     });
   });
 
-  test('a member’s old backups are refused if its sequencer has since pruned past them', async () => {
+  test('a participant’s old backups are refused if its sequencer has since pruned past them', async () => {
     await backUp('bank', participant(10));
     clock += 35 * DAY_MS;
     await backUp('sync', sequencer(900, { servesFrom: [time('position', 500)] }));

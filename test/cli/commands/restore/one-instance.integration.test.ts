@@ -143,7 +143,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(toTagRecord(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
   });
 
-  test('a restore test of a server with two databases uses one copy, and reads both', async () => {
+  test('a restore test of two databases on one RDS server restores one instance, and reads both', async () => {
     await using network = await startValidator();
     const targets = await loadDrillTargets(network.vault, 'validator', 1, DRILL_SUBNET);
     const set = { manifest: await readFirstSet(network), expired: false, findings: [], receipts: new Map() };
@@ -161,7 +161,7 @@ describe('a validator with both databases on one server in RDS', () => {
     ]);
   });
 
-  test('a snapshot of another database does not verify', async () => {
+  test('a backup fails verification if its RDS snapshot is of another database', async () => {
     await using network = await startValidator();
     const { vault } = network;
     const get: Vault['get'] = async (key) => {

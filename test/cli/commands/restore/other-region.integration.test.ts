@@ -36,7 +36,7 @@ describe('restore plan after the loss of a Region', () => {
   const cli = (...args: readonly string[]) =>
     fixture.network.cli(['restore', ...args, '--config', 'there.yaml', '--public-key', 'public-key.pem']);
 
-  test('a plan after losing a Region lists all missing config settings at once, and writes nothing', async () => {
+  test('restore planning after a Region’s loss lists all missing settings at once, and writes nothing', async () => {
     await fixture.lose();
     const refused = await cli('plan', '--node', 'bank', '--out', 'refused.json', '--json');
     expect(refused).toMatchObject({ exit: 2 });
@@ -82,7 +82,7 @@ describe('restore plan after the loss of a Region', () => {
     });
   });
 
-  test('after losing a Region, all nodes are planned from their copies', async () => {
+  test('after losing a Region, every node’s restore plan uses the backups copied to the other Region', async () => {
     await fixture.lose(NAMES);
     const { exit, json } = await cli('plan', '--lost', 'sync', 'bank', '--out', 'lost', '--json');
     expect({ exit, json: json() }).toMatchObject({

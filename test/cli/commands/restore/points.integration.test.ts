@@ -29,7 +29,7 @@ describe('restore plan --at', () => {
 
   const plan = (args: readonly string[], off = 0) => planned(network, args, off);
 
-  test('a point-in-time plan picks the latest time that all of a node’s logs reach, with its app first', async () => {
+  test('a point-in-time restore picks the latest time that all of a node’s databases reach, app first', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
     expect(stdout).toContain(`Restore of bank to ${formatIsoSeconds(latest - 60_000)}`);
@@ -40,7 +40,7 @@ describe('restore plan --at', () => {
     ]);
   });
 
-  test('a point-in-time plan rolls back every node that reads from a lost sequencer, each to before its source', async () => {
+  test('a point-in-time restore of a lost sequencer rolls back every dependent node to an earlier time', async () => {
     const { exit, json } = await plan(['--lost', 'sync/sequencer', '--at', 'latest', '--apart', '30', '--out', 'lost']);
     const at = (before: number) => ({ choice: { kind: 'time', at: formatIsoSeconds(latest - before) } });
     expect({ exit, json }).toMatchObject({
@@ -55,7 +55,7 @@ describe('restore plan --at', () => {
     expect(runbook).toContain('--undo');
   });
 
-  test('a point-in-time plan leaves the synchronizer as it is if only its reader is lost', async () => {
+  test('a point-in-time restore leaves the synchronizer alone if only a node that reads from it is lost', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', formatIsoSeconds(latest - HOUR), '--out', 'bank']);
     const stay = { choice: { kind: 'stay' } };
     const time = { choice: { kind: 'time' } };
@@ -68,7 +68,7 @@ describe('restore plan --at', () => {
     ['no time', ['--at', 'yesterday'], 0, 2, 'UsageError', 'is not a date'],
     ['distances without a time', ['--apart', '30'], 0, 2, 'UsageError', '--apart needs --at'],
     ['a clock an hour off', ['--at', 'latest'], HOUR, 5, 'ClockOff', '60 minutes ahead of'],
-  ])('a point-in-time plan refuses %s, and writes nothing', async (_, args, off, exit, name, message) => {
+  ])('point-in-time restore planning refuses %s, and writes nothing', async (_, args, off, exit, name, message) => {
     for (const what of [
       ['--node', 'bank'],
       ['--lost', 'bank'],
@@ -79,7 +79,7 @@ describe('restore plan --at', () => {
     await expect(readFile(join(network.folder, 'refused'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('`restore apply` refuses a network plan, and `restore check` finds it next to a node’s plan', async () => {
+  test('a network-wide restore plan is refused by `restore apply`, but found by `restore check`', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', 'latest', '--out', 'other']);
     const [{ file } = { file: '' }] = NetworkPlan.parse(json['plan']).restores;
     const applied = await network.cli(['restore', 'apply', 'other/network.json', '--fenced']);
@@ -104,7 +104,7 @@ describe('restore plan --at', () => {
     expect({ exit, stderr }).toMatchObject({ exit: 2, stderr: expect.stringContaining('--tolerance 90 is not') });
   });
 
-  test('plan and status show the possible data loss for both restore methods', async () => {
+  test('`plan` and `status` show the possible data loss for backup and point-in-time restores', async () => {
     const planned = (await network.cli(['plan', '--json'])).json();
     expect(planned).toMatchObject({ nodes: [{ rpoSeconds: 14_400, rpoByLogSeconds: 300 }, {}] });
     const { json } = await network.cli(['status', '--json']);
@@ -118,7 +118,7 @@ describe('restore plan --at', () => {
   });
 });
 
-test('restore plan --at reports a backup that is newer than the logs, and a database without logs', async () => {
+test('`restore plan --at` reports a backup newer than the WAL, and a database without WAL', async () => {
   await using network = await startRdsNetwork();
   const { clock } = network;
   await network.backup('sync', clock.now - 3 * HOUR);

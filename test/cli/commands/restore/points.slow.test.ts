@@ -40,7 +40,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
   };
   const restores = () => network.rds.log.filter(({ action }) => /^RestoreDB\w+ToPointInTime$/.test(action));
 
-  test('a point-in-time restore creates new RDS instances next to the old ones, and compares them before any node starts', async () => {
+  test('a point-in-time restore creates new RDS instances, and compares them before nodes start', async () => {
     const planned = await cli('plan', '--lost', 'sync/sequencer', '--at', 'latest', '--out', 'plans');
     expect(planned).toMatchObject({ exit: 0 });
     const missing = expect.stringContaining('sync/sequencer is not restored yet');
@@ -74,7 +74,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
     await toy.stop();
   });
 
-  test('failover compares a sequencer’s standby with members in RDS, or asks for their addresses', async () => {
+  test('failover checks a sequencer’s standby against participants in RDS, or asks for their addresses', async () => {
     standby = await startStandby(toy.server('sequencer'), 'site_b');
     const file = join(network.folder, 'ledgerhold.yaml');
     const before = await readFile(file, 'utf8');

@@ -84,7 +84,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     return rows.map(({ datname }) => datname);
   };
 
-  test('the printed plan restores the node when its lines are pasted into a shell in order', async () => {
+  test('the printed restore plan restores the node when pasted into a shell line by line', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out "my plan.json" --identity identity.txt');
     expect(stdout).toContain("PARTICIPANT_DB_NAME=participant MIGRATION_ID='' IMAGE_TAG=0.7.4 docker compose up -d");
     await fixture.network.halt();
@@ -115,7 +115,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     expect(await databases()).toEqual(['participant', 'validator']);
   });
 
-  test('the printed plan’s comments contain nothing that a shell without comment support would run', async () => {
+  test('a printed restore plan’s comments are harmless in a shell without comment support', async () => {
     const { stdout } = await shell('ledgerhold restore plan --out another.json');
     const comments = stdout.split('\n').filter((line) => line.startsWith('  #'));
     expect(comments.length).toBeGreaterThan(5);

@@ -119,7 +119,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(steps.map(({ run }) => run).join()).toMatch(/raft\.removePeer.*raft\.addPeer.*--raftjoinexisting/);
   });
 
-  test('a restored legacy IBFT chain ends up with the network’s own rules, by apply, by hand or from an older plan', async () => {
+  test('a restored legacy IBFT chain keeps the network’s consensus rules, however it is restored', async () => {
     await backUp({ istanbul: { epoch: 50 } });
     const { steps, start: _, networkGenesis: __, ...older } = await plan('--datadir', 'by-hand');
     expect(await apply()).toMatchObject({ exit: 0 });
@@ -132,7 +132,7 @@ describe('the kinds of GoQuorum networks', () => {
       expect(await read(`${datadir}/genesis.json`)).toBe(await read('genesis.json'));
   });
 
-  test('a chain with a validator contract is imported into a running node from block 1, and a refused block is retried', async () => {
+  test('a chain with a validator contract is imported into a running node, retrying refused blocks', async () => {
     await backUp(CONTRACT);
     const { steps, start } = await plan();
     expect(steps.map(({ run }) => run)).toEqual(['ledgerhold restore apply plan.json --to DATADIR']);
@@ -157,7 +157,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).toContain('--istanbul.blockperiod 1');
   });
 
-  test('doctor, plan and apply notice a genesis file that lacks a rule change that the nodes have', async () => {
+  test('doctor, plan and apply notice a genesis file that lacks a hard fork that the nodes have', async () => {
     await backUp(QBFT);
     const config = { ...QBFT, transitions: [{ block: 500, blockperiodseconds: 2 }] };
     await configure(await startNode(chain, config));
@@ -183,7 +183,7 @@ test('an abandoned fork can be restore-tested by the name of its backup', async 
 describe('other nodes and copies', () => {
   beforeEach(() => backUp(QBFT));
 
-  test('surviving nodes are listed with their heights, and the highest starts first', async () => {
+  test('a chain’s restore plan lists surviving nodes with their heights, and starts the highest first', async () => {
     await loseNodes();
     const chains = [
       await extendChain(chain, 10, buildBranch(2, 1)),
@@ -209,7 +209,7 @@ describe('other nodes and copies', () => {
     expect(await read('plan.json')).not.toContain('secret');
   });
 
-  test('blocks that a crashed survivor has stored but does not show are saved, and a later plan finds them', async () => {
+  test('a restore plan saves blocks that a crashed node has on disk but no longer serves', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(12, 1));
     const crashed = await overrideMethod(await startNode({ blocks }), 'eth_blockNumber', '0x3');
     const { survivors, saved, start } = await plan('--survivor', crashed);
@@ -223,7 +223,7 @@ describe('other nodes and copies', () => {
     expect((await plan()).saved).toEqual(saved);
   });
 
-  test('a new plan saves a surviving node’s blocks again if the earlier file is damaged', async () => {
+  test('a new restore plan saves a surviving node’s blocks again if the earlier file is damaged', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     const url = await startNode({ blocks });
     const { file = '' } = (await plan('--survivor', url)).saved ?? {};
@@ -234,7 +234,7 @@ describe('other nodes and copies', () => {
     expect(existsSync(`${file}.unfinished`)).toBe(false);
   });
 
-  test('a member’s exported file counts as a surviving copy, unless it is empty, truncated or starts too late', async () => {
+  test('a restore plan takes newer blocks from an exported file, unless it is incomplete', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     await writeFile(join(cwd, 'sent.rlp.gz'), gzipSync(Buffer.concat(blocks)));
     const { saved } = await plan('--survivor', 'sent.rlp.gz');
@@ -253,7 +253,7 @@ describe('other nodes and copies', () => {
     expect((await plan()).conflicts).toEqual([]);
   });
 
-  test('restore check passes only when every node has the saved blocks', async () => {
+  test('`restore check` passes only when every node has the blocks rescued from surviving nodes', async () => {
     const ahead = await startNode(await extendChain(chain, 10, buildBranch(4, 1)));
     const forked = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
     await plan('--survivor', ahead);
@@ -299,13 +299,13 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('their block 12 differs') });
   });
 
-  test('a lost chain is planned by its name without a config', async () => {
+  test('a lost chain’s restore can be planned by name, without a config', async () => {
     await rm(join(cwd, 'ledgerhold.yaml'));
     const lost = await plan('--lost', 'consortium', '--vault', 'vault', '--accept', 'unproven');
     expect(lost).toMatchObject({ node: 'consortium', head: { number: 9 } });
   });
 
-  test('apply stops if a configured node reappears on another fork after the plan was made', async () => {
+  test('`restore apply` stops if a node reappears on another fork after the plan was made', async () => {
     expect((await plan()).conflicts).toEqual([]);
     await configure(await startNode(await extendChain(chain, 8, buildBranch(5, 2))));
     expect(await apply()).toMatchObject({
@@ -314,7 +314,7 @@ describe('other nodes and copies', () => {
     });
   });
 
-  test('an outdated plan is refused when no node has the vault’s newer blocks', async () => {
+  test('a restore plan is refused if it would lose newer backed-up blocks that no node has', async () => {
     await plan();
     await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await apply(['--dry-run'])).toMatchObject({ exit: 0 });
@@ -322,7 +322,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('the vault is at block 12') });
   });
 
-  test('a member’s copy that is ahead of a rolled-back vault stops the restore', async () => {
+  test('a chain restore stops if a consortium member has newer backups than the rolled-back vault', async () => {
     await mkdir(join(cwd, 'member'));
     expect(await cli(['members', 'add', 'bank-a', '--folder', join(cwd, 'member'), '--deliver'])).toMatchObject({
       exit: 0,
@@ -341,7 +341,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5 });
   });
 
-  test('an unreadable surviving node or copy is an error, and is not skipped', async () => {
+  test('restore planning fails if a given surviving node or backup copy is unreadable', async () => {
     const url = await startNode(chain);
     await loseNodes();
     expect(await cli(['restore', 'plan', '--survivor', url])).toMatchObject({ exit: 2 });
@@ -352,7 +352,7 @@ describe('other nodes and copies', () => {
 describe('private transactions', () => {
   const missing = { error: { name: 'PrivateStateMissing' } };
 
-  test('with a Tessera in the config, neither apply nor the steps by hand import without PRIVATE_CONFIG', async () => {
+  test('restoring a chain with Tessera, by command or by hand, requires PRIVATE_CONFIG', async () => {
     await backUp({});
     await configure(
       await startNode(chain),
@@ -369,7 +369,7 @@ describe('private transactions', () => {
     expect(JSON.stringify(restored['start'])).toMatch(/PRIVATE_CONFIG:\?[^#]* import \S*blocks-10-11/);
   });
 
-  test('a private transaction needs Tessera’s payloads, and a restore test reports their absence', async () => {
+  test('restoring private transactions needs Tessera; a restore test notes the missing private state', async () => {
     const transaction = [0, 0, 21_000, new Uint8Array(0), 0, new Uint8Array(64).fill(7), 37, 1, 1];
     chain = await extendChain(chain, 10, [{ transactions: [transaction] }]);
     await backUp(QBFT);

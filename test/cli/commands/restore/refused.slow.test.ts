@@ -24,7 +24,7 @@ async function query(url: string, text: string): Promise<unknown> {
 }
 
 describeWithPostgres('a restore that the server refuses', () => {
-  test('if the server rejects a table, restore prints commands for the others that never write to the old database', async () => {
+  test('if the server rejects a table, restore prints safe commands to load the other tables', async () => {
     const fixture = await startCliFixture();
     try {
       const { participantUrl, server } = fixture.network;

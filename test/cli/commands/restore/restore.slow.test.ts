@@ -63,7 +63,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(result.stdout + result.stderr).not.toContain('AGE-SECRET-KEY');
   });
 
-  test('a restore test is recorded, and verify and status know of it', async () => {
+  test('a restore test’s result is stored, and shown by verify and status', async () => {
     const drilled = await cli(['drill', '--identity', 'identity.txt', '--jobs', '3']);
     expect(drilled).toMatchObject({
       status: 0,
@@ -98,7 +98,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await cli(['drill', '--stay', '5 minutes'])).toMatchObject({ status: 2, json: { code: 'USAGE_ERROR' } });
   });
 
-  test('a plan says why it could not query the database server', async () => {
+  test('a restore plan says why it could not query the database server', async () => {
     const url = Object.assign(new URL(fixture.env['PARTICIPANT_DB_URL'] ?? ''), { password: 'wrong' }).href;
     const planned = await fixture.run(['restore', 'plan', '--out', 'unasked.json'], { PARTICIPANT_DB_URL: url });
     expect(planned.json['plan']).toMatchObject({
@@ -183,7 +183,7 @@ describeHere('restore and restore test from the command line', () => {
     expect(await cli(['verify', '--public-key', 'public-key.pem'])).toMatchObject({ status: 0 });
   });
 
-  test('the two-person rule needs another person’s approval of the exact plan', async () => {
+  test('with two-person approval on, a restore needs someone else to approve the exact plan', async () => {
     const config = await fixture.config('two.yaml', `${fixture.yaml}\nrestore: { people: 2 }\n`);
     const two = (...args: string[]) => cli(['restore', ...args, '--config', config]);
     expect(await two('plan', '--out', 'agreed.json')).toMatchObject({ status: 0 });
@@ -271,7 +271,7 @@ describeHere('restore and restore test from the command line', () => {
     return node?.leftDatabases.map(({ database, kind, removable }) => [database, kind, removable]);
   }
 
-  test('a modified plan is not applied', async () => {
+  test('a restore plan that was edited is not applied', async () => {
     await cli(['restore', 'plan', '--out', 'sound.json']);
     const plan = await readText(fixture, 'sound.json');
     await writeFile(join(fixture.folder, 'changed.json'), plan.replace('/participant.dump', '/validator-app.dump'));

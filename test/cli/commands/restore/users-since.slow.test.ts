@@ -53,7 +53,7 @@ async function recordRestored(file: string): Promise<void> {
   });
 }
 
-test('a participant’s plan lists exactly the users added since the backup, even after the restored node was backed up', async () => {
+test('a participant’s restore plan lists the users added since the backup, even after later backups', async () => {
   const { state } = participant;
   addUser(state, 'alice', [buildActAsRight(buildPartyId('alice'))]);
   await backup('users');

@@ -54,7 +54,7 @@ describe('databases in RDS and on self-hosted servers', () => {
   });
   afterAll(async () => network[Symbol.asyncDispose]());
 
-  test('one plan restores RDS and self-hosted databases to points in time, in the right order', async () => {
+  test('one restore plan rolls RDS and self-hosted databases back to points in time, in order', async () => {
     await configure([logged('mediator'), logged('sequencer')], [inRds('app'), inRds('participant')]);
     const { exit, json } = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'both');
     expect(exit).toBe(0);
@@ -105,13 +105,13 @@ describe('databases in RDS and on self-hosted servers', () => {
       { sync: [inRds('mediator'), own('sequencer')], bank: [logged('app'), logged('participant')] },
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],
-  ])('a point-in-time plan across RDS and self-hosted servers: databases %s', async (_, { sync, bank }, expected) => {
+  ])('in a mixed RDS and self-hosted point-in-time restore, databases %s', async (_, { sync, bank }, expected) => {
     await configure(sync, bank);
     const { exit, json } = await plan('--lost', 'sync/sequencer', 'bank/app', '--at', 'latest', '--out', randomUUID());
     expect({ exit, parts: partsIn(json) }).toEqual({ exit: 0, parts: expected });
   });
 
-  test('a point-in-time plan also rolls back surviving databases, even if they do not answer', async () => {
+  test('a point-in-time restore plan also rolls back surviving databases, even unreachable ones', async () => {
     await configure([inRds('mediator'), 'sequencer: { rdsCluster: db-sequencer }'], [own('app'), own('participant')]);
     const back = await plan('--lost', 'sync/sequencer', '--at', 'latest', '--out', 'silent');
     expect(back.exit).toBe(0);
@@ -125,7 +125,7 @@ describe('databases in RDS and on self-hosted servers', () => {
     expect(stays).toMatchObject({ exit: 3, json: { error: { name: 'PositionUnread' } } });
   });
 
-  test('a point-in-time plan needs a log for each database of a named node, and a time that all logs cover', async () => {
+  test('a point-in-time restore plan needs WAL for each of a node’s databases, covering a common time', async () => {
     await configure([inRds('mediator'), logged('sequencer')], [logged('participant'), own('app')]);
     const alone = await plan('--node', 'bank', '--at', 'latest');
     expect(alone).toMatchObject({ exit: 2, json: { error: { message: expect.stringMatching(/^bank\/app must go/) } } });

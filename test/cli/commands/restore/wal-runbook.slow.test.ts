@@ -131,7 +131,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
   }, TIMEOUT);
 
   test(
-    'the runbook restores a stopped node to its last commit, and then up to a gap in the new timeline',
+    'the runbook restores a node from WAL to its last commit, and later up to a WAL gap',
     async () => {
       await archiveCommit('a');
       // Its records cross pages and files.

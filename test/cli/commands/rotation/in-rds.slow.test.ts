@@ -130,7 +130,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('revoking the old key is safe once a snapshot has the new key, until a newer key appears or it is deleted', async () => {
+  test('revoking a node’s old key is safe only while an RDS snapshot has its newest key', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', SECOND)).toMatchObject({ exit: 2, code: 'KEY_NOT_FOUND' });
     await addKey(SECOND);
@@ -151,7 +151,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     });
   });
 
-  test('revoking the old key is not safe if the deployed workflow backs up another database than the one with the keys', async () => {
+  test('revoking a node’s old key is unsafe if AWS backs up another database than the one with its keys', async () => {
     await configure(undefined, 'restored-db');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
       exit: 1,
@@ -169,7 +169,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     remedy: expect.stringContaining(remedy),
   });
 
-  test('revoking the old key is not safe until AWS has copied the backup and its snapshots to the second vault', async () => {
+  test('revoking a node’s old key is unsafe until the backup and its snapshots are copied off-site', async () => {
     const s3 = await startFaultyS3();
     s3.memory.owners.set('second', '222222222222');
     process.env['AWS_ENDPOINT_URL_S3'] = s3.endpoint;
@@ -196,7 +196,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     }
   });
 
-  test('a key rotation copies the backup to a second vault outside AWS, and warns that snapshots are not copied', async () => {
+  test('a key rotation copies the backup outside AWS, and warns that snapshots are not copied', async () => {
     await withSecond('{ folder: ./second }');
     const uncopied = (component: string) => missing(`the snapshot of ${component} has no copy`, 'remove `secondVault`');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
@@ -207,7 +207,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     expect(await json('rotation', 'status')).toMatchObject({ exit: 0, code: 'SAFE_TO_REVOKE' });
   });
 
-  test('a key rotation warns if the key was already there at an earlier rotation', async () => {
+  test('a key rotation warns if the supposedly new key already existed at an earlier rotation', async () => {
     await configure();
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({ exit: 0 });
     ahead += 5_000;
@@ -223,7 +223,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     });
   });
 
-  test('revoking the old key is not safe if the keys cannot be read, and says what to configure', async () => {
+  test('revoking a node’s old key is reported as unsafe, with a fix, if its keys are unreadable', async () => {
     await configure('');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
       exit: 3,

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-aws.ts';
 
-test('for a key rotation, an RDS node is backed up on AWS, and the result says by when the new key must have existed', async () => {
+test('a key rotation backs up an RDS node on AWS, and says by when the new key must have existed', async () => {
   await using on = await startAwsFixture();
   on.fake.onStart = async (execution) => {
     const steps = createExecutionSteps(on.fixture, execution);

@@ -97,7 +97,7 @@ ${more}`,
     expect(await setsNow()).toBe(0);
   });
 
-  test('a key rotation answers SAFE_TO_REVOKE once both vaults have the new key, until the node gets another', async () => {
+  test('revoking a node’s old key is safe once both vaults have the new one, until another appears', async () => {
     expect(await json('rotation', 'status')).toMatchObject({ exit: 1, code: 'NO_ROTATION' });
     await addKey(NEW_KEY);
     const begun = await json('rotation', 'begin', '--key', `${NEW_KEY.slice(0, 16)}...`);
@@ -122,7 +122,7 @@ ${more}`,
     expect(stdout).toContain(`node-1/1 lacks keys that participant has got since: ${another}.`);
   });
 
-  test('a key rotation warns if the vault suggests that the key is not new', async () => {
+  test('a key rotation warns if no earlier backup shows whether the key is new', async () => {
     await config('first.yaml');
     const text = await readFile(join(cwd, 'first.yaml'), 'utf8');
     await writeFile(join(cwd, 'first.yaml'), text.replace('./vault', './first').replace('./second', './first-copy'));
@@ -146,7 +146,7 @@ ${more}`,
     ]);
   });
 
-  test('a key rotation neither waits for another run nor starts during one', async () => {
+  test('a key rotation neither starts during a running backup nor waits for it', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
     const run = buildToyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
     await createToySteps({ vault, keys: generateKeys(), now: () => new Date() }, run).claim();
@@ -165,7 +165,7 @@ ${more}`,
     expect(await setsNow()).toBe(before);
   });
 
-  test('revoking the old key is not safe until the second vault has the new backup', async () => {
+  test('revoking a node’s old key is unsafe until the off-site vault has the new backup', async () => {
     await writeFile(join(cwd, 'occupied'), 'a file');
     await config('behind.yaml', './occupied/second');
     const behind = await json('rotation', 'begin', '--key', SIGNING, '--config', 'behind.yaml');
@@ -184,7 +184,7 @@ ${more}`,
     });
   });
 
-  test('a key rotation asks which node is meant where two have the key', async () => {
+  test('a key rotation asks which node is meant if two nodes have the key', async () => {
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query('CREATE DATABASE twin TEMPLATE participant');
     await admin.end();

@@ -37,7 +37,7 @@ async function play(execution: FakeExecution): Promise<void> {
 }
 
 describe('backup of a node that is deployed', () => {
-  test('backing up a deployed node starts an execution, shows its states, and prints the result like a local run', async () => {
+  test('`backup` of a node on AWS starts Step Functions, shows progress, and prints the usual result', async () => {
     on.fake.onStart = play;
     const { exit, json, stderr } = await cli(['backup', '--slot', 'before-upgrade', '--reason', 'pre-upgrade']);
     expect(json()).toMatchObject({
@@ -63,7 +63,7 @@ describe('backup of a node that is deployed', () => {
     });
   });
 
-  test('backup on AWS reports a scheduled time that is already backed up, and exits with 4 if it is running', async () => {
+  test('backup on AWS reports a scheduled backup that already exists, and exits with 4 if it is running', async () => {
     on.fake.onStart = play;
     await cli(['backup', '--slot', 'a']);
     expect((await cli(['backup', '--slot', 'a'])).json()).toMatchObject({ code: 'ALREADY_SEALED', set: 'toy-1/1' });
@@ -109,7 +109,7 @@ describe('backup of a node that is deployed', () => {
     expect((await cli(['backup', '--slot', 'b'])).exit).toBe(0);
   });
 
-  test('backup on AWS warns, and exits with 0, if it may read manifests but not receipts', async () => {
+  test('backup on AWS only warns if the user may read manifests but not the per-database records', async () => {
     on.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);
@@ -127,13 +127,13 @@ describe('backup of a node that is deployed', () => {
     });
   });
 
-  test('a run that was stopped from outside exits with 4', async () => {
+  test('`backup` exits with 4 if someone else stops its execution on AWS', async () => {
     on.fake.onStart = (execution) => execution.end('ABORTED');
     const { exit, json } = await cli(['backup']);
     expect([exit, json()['code']]).toEqual([4, 'EXECUTION_ABORTED']);
   });
 
-  test('Ctrl-C leaves the run going on AWS, and says so', async () => {
+  test('Ctrl-C leaves a backup running on AWS, and says so', async () => {
     let interrupt: (signal: TerminationSignal) => void = () => {};
     on.fake.onStart = () => setTimeout(() => interrupt('SIGINT'), 300);
     const { exit, json } = await cli(['backup'], (send) => {
@@ -152,7 +152,7 @@ describe('backup of a node that is deployed', () => {
   });
 });
 
-test('a node in another group has its own state machine, and every machine is checked for running backups', async () => {
+test('each group of nodes has its own state machine, and all are checked for running backups', async () => {
   const place = (id: string) => ({ id: `vpc-${id}`, subnets: [`subnet-${id}`], securityGroups: [`sg-${id}`] });
   const node = (name: string, id: string) => ({
     name,
@@ -217,7 +217,7 @@ describe('status of a node that is deployed', () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
   });
 
-  test('status on AWS reports a dead execution as failed, even while its lease is valid', async () => {
+  test('status reports a dead Step Functions execution as failed, even before its lock expires', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
       execution.end('ABORTED');
@@ -229,7 +229,7 @@ describe('status of a node that is deployed', () => {
     });
   });
 
-  test('status on AWS does not treat a run as dead just because it is not listed yet', async () => {
+  test('status does not treat a backup as dead just because Step Functions does not list it yet', async () => {
     await started(async (execution) => {
       await createExecutionSteps(on.fixture, execution).claim(execution.arn);
     });
@@ -250,7 +250,7 @@ describe('status of a node that is deployed', () => {
   });
 });
 
-test('a remote error’s kind and remedy are looked up by name in the error docs', async () => {
+test('an error from AWS gets its category and remedy from the error docs, by name', async () => {
   expect(await readErrorKindAndRemedy('StaleSet')).toEqual({
     kind: 'violation',
     remedy: expect.stringMatching(/^[A-Z].*\.$/),

@@ -40,7 +40,7 @@ describeHere('backup of a running validator', () => {
     expect(doctor.json).toMatchObject({ ok: true, code: 'HEALTHY' });
   });
 
-  test('backup finishes with a warning, on stderr and in the JSON, if Scan is unreachable', async () => {
+  test('backup warns, on stderr and in JSON, if Splice’s Scan service is unreachable', async () => {
     const yaml = fixture.yaml.replace('    identities:', '    scan: http://127.0.0.1:9\n    identities:');
     const outcome = await cli(['backup', '--slot', 'scan-away', '--config', await fixture.config('scan.yaml', yaml)]);
     expect(outcome.json).toMatchObject({ ok: true, code: 'SEALED' });
@@ -71,7 +71,7 @@ describeHere('backup of a running validator', () => {
     ['withheld', 'KeysNotGivenOut'],
     ['not-found', 'IdentitiesNotServed'],
     ['unauthorized', 'NotAnAdministrator'],
-  ])('if the endpoint answers with %s, the backup has the databases but no identities: %s', async (fault, name) => {
+  ])('if the validator answers with %s, the backup has the databases but no identities: %s', async (fault, name) => {
     const before = await setsNow();
     fixture.validator.fail(fault);
     const result = await cli(['backup', '--slot', `fault-${fault}`]).finally(() => fixture.validator.fail(undefined));

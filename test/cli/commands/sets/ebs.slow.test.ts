@@ -137,7 +137,7 @@ nodes:
     expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
   });
 
-  test('without `quiesce`, snapshots are taken in order, deleted with their backup, and missed', async () => {
+  test('EBS snapshots of a running node are ordered, expire with their backup, and are noticed if lost', async () => {
     await configure('');
     const earlier = (await snapshots()).length;
     let isWriting = true;

@@ -51,7 +51,7 @@ nodes:
     await writeFile(join(folder, 'replica-state.json'), JSON.stringify({ ...text, holder }));
   }
 
-  test('a node that a backup has stopped is not contacted by a second backup or `doctor`, which say who stopped it', async () => {
+  test('while a backup has stopped a node, doctor and other backups leave it alone and say why', async () => {
     await note(createLeaseHolderId());
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');
@@ -60,7 +60,7 @@ nodes:
     expect(asked).toBe(0);
   });
 
-  test('`status` does not wait for the node if its backup was killed', async () => {
+  test('`status` does not wait for a node that a killed backup left stopped', async () => {
     // As after a restart of the machine.
     await note(createLeaseHolderId().replace(/\/[^/]*/, '/earlier-boot'));
     const { stdout } = await cli('status');

@@ -88,7 +88,7 @@ ${ROLES.map(component).join('\n')}
     expect(await importedAt('2026-11-30T08:00:00Z')).toMatchObject({ set: 'sync/2' });
   });
 
-  test('import dates plain SQL by file name, option or file time, and rejects a copy of an older state', async () => {
+  test('import dates SQL dumps by name, option or file time, and rejects stale content with a new date', async () => {
     const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
     writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replaceAll(/ +(?:mediator|sequencer):.*\n/g, ''));
     const named = 'participant-2026-11-21T09:00:00+01:00.dump';

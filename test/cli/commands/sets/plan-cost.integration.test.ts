@@ -82,7 +82,7 @@ async function setOf(gibibytes: number): Promise<void> {
 }
 
 describe('the cost that plan prints', () => {
-  test('the cost estimate is itemized for the network’s config, with its assumptions and the source of the prices', async () => {
+  test('the cost estimate lists each item, its assumptions and the source of the prices', async () => {
     const cost = await planned();
     expect(cost.lines.map(({ what }) => what)).toEqual([
       'Step Functions',
@@ -103,7 +103,7 @@ describe('the cost that plan prints', () => {
     expect(stdout).toMatch(/A month on AWS {2}about \$\d+\.\d\d; of it the runs themselves \$0\.\d\d/);
   });
 
-  test('the cost estimate takes the sizes of databases from the newest backup, and follows retention and schedule', async () => {
+  test('the cost estimate uses the newest backup’s database sizes, the retention and the schedule', async () => {
     await setOf(400);
     await editConfig((text) => `${text}retention: { keepLast: 1 }\n`);
     const cost = await planned();
@@ -152,7 +152,7 @@ members:
     readonly lines: readonly (Sums & { readonly what: string; readonly payer: string; readonly how: string })[];
   }
 
-  test('the cost estimate covers each member with an AWS bucket: the history once, and a month of runs', async () => {
+  test('the cost estimate includes the initial and monthly uploads to each consortium member’s bucket', async () => {
     await using chain = await startChainCli(24);
     await chain.configure(REST);
     const membersOf = async (...args: string[]) =>

@@ -18,7 +18,7 @@ async function run(verb: string, text: string) {
   return runCli([verb], { cwd });
 }
 
-test('plan needs no vault before the first deployment, which makes it', async () => {
+test('`plan` works before the first `cdk deploy` has created the vault', async () => {
   const { exit, stdout, stderr } = await run('plan', AWS);
   expect(stderr).toBe('');
   expect(exit).toBe(0);

@@ -77,7 +77,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('a chain with Tessera is exported, then its private payloads are backed up, verified, and sent to no member', async () => {
+  test('Tessera’s private payloads are backed up after the chain, and never sent to consortium members', async () => {
     for (let n = 0; n < 20; n++) await oneBlock();
     const first = await cli('backup', '--slot', 'one');
     expect(first.json()).toMatchObject({
@@ -101,7 +101,7 @@ nodes:
     });
   });
 
-  test('plans for a chain with Tessera say what is backed up and what to restore first, and default to the chain', async () => {
+  test('backup and restore plans for a chain with Tessera cover both parts, and default to the chain', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({
@@ -147,14 +147,14 @@ nodes:
     expect(unproven.json()).toMatchObject({ code: 'SEALED_UNPROVEN', payloads: { verdict: 'unknown' } });
   });
 
-  test('private payloads are backed up only after their chain’s blocks, never on their own', async () => {
+  test('Tessera’s private payloads are backed up only after their chain’s blocks, never on their own', async () => {
     await oneBlock();
     const refused = await cli('backup', '--node', 'consortium-tessera');
     expect(refused.exit).toBe(5);
     expect(refused.json()).toMatchObject({ error: { name: 'ChainNotSealed' } });
   });
 
-  test('under serve, a run is done when both chain and payloads are stored', async () => {
+  test('serve counts a chain’s backup as done only when blocks and Tessera payloads are both stored', async () => {
     await oneBlock();
     const served = await cli('serve', '--once');
     expect(served.exit).toBe(0);
@@ -169,7 +169,7 @@ nodes:
     expect((await cli('sets')).json()).toMatchObject({ sets: [{ set: 'consortium-tessera/1' }] });
   });
 
-  test('in five runs during writes, each backup has the payloads of all blocks that it covers', async () => {
+  test('five backups during writes each have the Tessera payloads of all their blocks', async () => {
     let writing = true;
     const writer = (async () => {
       while (writing && head + 1 < HIGHEST) {

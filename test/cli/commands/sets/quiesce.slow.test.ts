@@ -118,7 +118,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('a quiesced backup has all databases as of the stop, and restarts the writers during the dumps', async () => {
+  test('a backup that stops the node dumps all databases as of the stop, restarting it meanwhile', async () => {
     expect(await writes()).toBe(true);
     const { exit, stdout, stderr } = await cli('backup');
     expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Backup node-1/'), expect.anything()]);
@@ -135,7 +135,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect((await cli('verify', '--deep')).exit).toBe(0);
   });
 
-  test('a quiesced backup fails if another client may still write, and restarts the writers', async () => {
+  test('a backup that stops the node fails, and restarts it, if another client can still write', async () => {
     const before = await setsOf(cli);
     const other = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const result = (await cli('backup', '--json')).json();
@@ -158,7 +158,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     expect(await writes()).toBe(true);
   });
 
-  test('an interrupted backup that cannot restart the writers says that the node is down', async () => {
+  test('an interrupted backup that cannot restart the node’s services says that the node is down', async () => {
     const config = await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8');
     await writeFile(
       join(cwd, 'no-start.yaml'),
@@ -231,7 +231,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       await origin?.[Symbol.asyncDispose]();
     });
 
-    test('a quiesced backup of one RDS instance takes one snapshot with verified positions, and restores it once', async () => {
+    test('a stopped node’s databases on one RDS instance share one verified snapshot and one restore', async () => {
       const made = created();
       const { exit, stdout, stderr } = await inRds('backup');
       const set = /Backup node-1\/(\d+)/.exec(stdout)?.[1];
@@ -261,7 +261,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
         },
         /1 row was changed/,
       ],
-    ])('a quiesced backup fails if a writer connects during the RDS snapshot, and %s', async (_what, write, why) => {
+    ])('a stopped node’s RDS snapshot fails if a writer connects meanwhile, and %s', async (_what, write, why) => {
       const before = await setsOf(inRds);
       isFinished = false;
       const written = duringSnapshot(write);
@@ -273,7 +273,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       expect(await writes()).toBe(true);
     });
 
-    test('after a killed backup, the writers are restarted and a new snapshot is taken', async () => {
+    test('after a killed backup, the node’s services are restarted and a new snapshot is taken', async () => {
       const child = spawn(process.execPath, [PROGRAM, '--config', 'in-rds.yaml', 'backup'], { cwd, env: env() });
       const over = once(child, 'exit');
       const killed = duringSnapshot(async () => child.kill('SIGKILL'));

@@ -84,7 +84,7 @@ nodes:
   test.each([
     ['fsync', { ...CRASH_SAFE_SETTINGS, fsync: 'off' }],
     ['full_page_writes', { ...CRASH_SAFE_SETTINGS, full_page_writes: 'off' }],
-  ])('a volume backup is refused before the writers stop if PostgreSQL has %s off', async (name, settings) => {
+  ])('a volume backup is refused before stopping the node if PostgreSQL has %s off', async (name, settings) => {
     const other = await startThrowawayPostgres({ settings });
     const participant = { PARTICIPANT: other.url('postgres') };
     const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), ...participant } });
@@ -97,7 +97,7 @@ nodes:
     ['no-class', 'no default VolumeSnapshotClass'],
     ['no-pod', 'no running pod mounts it'],
     ['a-failover', 'answers from the pod postgres-1, which does not mount it'],
-  ])('is refused before the writers stop in a cluster with %s', async (flag, why) => {
+  ])('a volume backup is refused before stopping the node in a Kubernetes cluster with %s', async (flag, why) => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     await writeFile(join(folder, 'stop.yaml'), config.replace("stop: 'true'", 'stop: touch stopped'));
     await writeFile(inCluster(flag), '');
@@ -124,7 +124,7 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining('pg_wal') } });
   });
 
-  test('a volume is snapshotted without `quiesce` while a writer is connected, once for both databases', async () => {
+  test('two databases on one volume share one snapshot, taken while a writer is connected', async () => {
     const config = (await readFile(join(folder, 'ledgerhold.yaml'), 'utf8'))
       .replace(/ +quiesce.*\n/, '')
       .replace('./vault', './running-vault')
@@ -145,7 +145,7 @@ nodes:
     expect([exit === 0, JSON.stringify(json)]).toEqual([false, expect.stringContaining('is gone')]);
   });
 
-  test('a volume’s snapshot is deleted if another volume is not ready in time, or the run names the leftover', async () => {
+  test('a volume’s snapshot is deleted, or reported as left over, if another volume’s times out', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
     const second = 'volume: { namespace: canton, claim: seq-data, readyWithin: 1 second }';
     const both = config.replace('env: SEQUENCER }', `env: SEQUENCER }, ${second}`);

@@ -29,7 +29,7 @@ describe('a vault on the node’s own host', () => {
     expect(await warned('192.0.2.8', loaded({ vault: { folder: '/tmp' } }))).toBe(false);
   });
 
-  test('a local S3 server counts as a vault on the node’s host, which is fine with a second vault elsewhere', async () => {
+  test('doctor counts a local S3 server as the node’s own host, and accepts it with an off-site vault', async () => {
     const s3 = (endpoint: string) => ({ s3: { bucket: 'b', endpoint } });
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.7:9000') }))).toBe(true);
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.8:9000') }))).toBe(false);
@@ -61,7 +61,7 @@ describe('doctor’s check of Scan', () => {
     expect(await findings(server.origin)).toEqual([{ level: 'ok', text }]);
   });
 
-  test('doctor warns if Scan is unreachable, and is silent if none is configured', async () => {
+  test('doctor warns if Splice’s Scan is unreachable, and is silent if none is configured', async () => {
     await using server = await serve((_, response) => void response.writeHead(503).end());
     const found = await findings(server.origin);
     expect(found.map(({ level }) => level)).toEqual(['warn', 'warn', 'warn']);
@@ -82,11 +82,11 @@ describe('a database on a volume causes a warning', () => {
   };
   const noCopy = expect.stringMatching(/^the vault has no data of participant/);
 
-  test('a database on a volume gets a warning that the vault has no copy of it', async () => {
+  test('doctor warns that a database backed up by volume snapshot has no copy in the vault', async () => {
     expect(await warned(nodeOn('node-2', 'data-2'))).toEqual([noCopy]);
   });
 
-  test('a database on a shared volume gets a warning that a restore also rolls back the other node', async () => {
+  test('doctor warns that restoring a volume shared by two nodes rolls back both', async () => {
     const shared = expect.stringMatching(/^node-2 is on the volume canton\/data-1 too/);
     expect(await warned(nodeOn('node-2', 'data-1'), nodeOn('node-3', 'data-3'))).toEqual([noCopy, shared]);
   });
