@@ -8,15 +8,15 @@ import { getProtocol, protocols } from '../../src/protocols/registry.ts';
 import { getProtocol as stepProtocolNamed } from '../../src/protocols/step-protocols.ts';
 import { behavesLikeALedger } from '../conformance/behaves-like-a-ledger.ts';
 
-test('every protocol is found by its own name', () => {
+test('every supported ledger protocol can be looked up by its name', () => {
   for (const protocol of protocols) expect(getProtocol(protocol.name)).toBe(protocol);
 });
 
-test('every protocol’s backup order equals the one that the workflow’s steps load', () => {
+test('the workflow steps use the same backup order as each ledger’s definition', () => {
   for (const protocol of protocols) expect(protocol).toMatchObject(getProtocolOrdering(protocol.name));
 });
 
-test('the Lambda steps know every ledger except chains', () => {
+test('the Lambda backup steps support every ledger type except Ethereum chains', () => {
   for (const [file, text] of Object.entries(renderLedgerLists())) {
     expect(readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')).toBe(text);
   }

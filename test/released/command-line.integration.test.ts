@@ -45,7 +45,7 @@ describe('what the releases stored', () => {
       cwd: join(folder, cwd),
     });
 
-  test.each(RELEASES)('the vault of the %s still verifies, with all its JSON fields', async (release) => {
+  test.each(RELEASES)('a vault written by the %s still verifies, with the same JSON output fields', async (release) => {
     const result = await verify(release, 'vault');
     expect(result.exit).toBe(0);
     // The sentence beside the code of a caveat is for people, and may be reworded.
@@ -57,7 +57,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject(JSON.parse(recorded, anyText));
   });
 
-  test.each(RELEASES)('the vault of the %s raises no alarm for lacking verification records', async (release) => {
+  test.each(RELEASES)('a vault written by the %s raises no alarm for never having been verified', async (release) => {
     const { sets } = JSON.parse(readFileSync(join(RELEASED, release, 'verify.json'), 'utf8')) as {
       sets: { sealedAt: string }[];
     };
@@ -70,7 +70,7 @@ describe('what the releases stored', () => {
     });
   });
 
-  test.each(RELEASES)('a member’s copy of the %s is verified', async (release) => {
+  test.each(RELEASES)('a consortium member’s chain backup written by the %s still verifies', async (release) => {
     const result = await verify(release, 'm/a/ledgerhold/my-validator/bank-a');
     expect(result.json()).toMatchObject({ code: 'PROVEN', chains: [{ node: 'consortium', files: 2 }] });
   });
@@ -80,17 +80,17 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test('the third release’s second vault verifies', async () => {
+  test('an off-site vault written by an earlier release still verifies', async () => {
     expect((await verify('third', 'second')).json()).toMatchObject({ code: 'PROVEN' });
   });
 
-  test('the third release’s signed report verifies', async () => {
+  test('a signed compliance report from an earlier release still verifies', async () => {
     const report = 'reports/report-20261226T165500Z-94c096e0.html';
     const cwd = join(folder, 'third');
     expect((await runCli(['verify', '--report', report, '--public-key', 'public-key.pem'], { cwd })).exit).toBe(0);
   });
 
-  test('the third release’s restore plan can be read', () => {
+  test('a restore plan from an earlier release can still be read', () => {
     const plan: unknown = JSON.parse(readFileSync(join(folder, 'third/restore.json'), 'utf8'));
     expect(RestorePlan.parse(plan)).toMatchObject({ set: 'validator-1/3' });
   });
@@ -115,12 +115,12 @@ describe('what the releases stored', () => {
     return rows;
   }
 
-  test('the second release’s Lightning replica returns every change', async () => {
+  test('a Lightning replica written by an earlier release is restored with every change', async () => {
     const invoices = await queryReplica('second', 'alice', 'SELECT text FROM invoices ORDER BY id');
     expect(invoices.map((row) => row['text'])).toEqual(['invoice 1', 'invoice 2', 'invoice 3']);
   });
 
-  test('the third release’s Lightning replica returns the last version', async () => {
+  test('a Lightning replica written by an earlier release is restored to its last data_version', async () => {
     const [row] = await queryReplica('third', 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");
     expect(row?.['intval']).toBe(2452);
   });

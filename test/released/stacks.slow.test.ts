@@ -47,7 +47,7 @@ test.each([
     .filter(({ release, example }) => release === 'first' && example === 'on-aws')
     .flatMap((each) => [{ every: 30 }, { every: 30, open: true }].map((drills) => ({ ...each, drills }))),
 ])(
-  '$release release, $example, restore tests $drills: an update keeps the stacks’ data',
+  'upgrading the stacks of the $release release keeps their data ($example, restore tests: $drills)',
   ({ release, example, lines, drills }) => {
     const file = join(RELEASED, release, `examples/${example}.yaml`);
     const { aws, ...rest } = parseConfig(file, readFileSync(file, 'utf8'));
@@ -59,7 +59,7 @@ test.each([
   },
 );
 
-test('an update keeps a member’s bucket and key from the first release', () => {
+test('upgrading a consortium member’s stack from the first release keeps its bucket and key', () => {
   const app = newApp();
   const asked = { network: 'acme', member: 'bank-c', operatorAccount: '111111111111', key: 'new' } as const;
   new MemberBucket(new Stack(app, 'Member'), 'Destination', asked);

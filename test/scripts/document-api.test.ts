@@ -14,7 +14,7 @@ describe('spec/openapi.json', () => {
     expect(readFileSync(new URL('../../spec/openapi.json', import.meta.url), 'utf8')).toBe(renderOpenApi());
   });
 
-  test('spec/openapi.json has every route, and says that a body has no other fields', () => {
+  test('spec/openapi.json lists every route, and forbids extra fields in request bodies', () => {
     const operations = Object.values(paths).flatMap((each) => Object.values(each));
     expect(operations).toHaveLength(Object.keys(ROUTES).length);
     const bodies = operations.flatMap(({ requestBody }) => (requestBody === undefined ? [] : [requestBody]));

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { findResultSchemas, toResultSchema, toTypeScript } from '../../scripts/result-types.ts';
 import { runCli } from '../support/cli/cli.ts';
 
-test('every --json result has a valid JSON Schema, and a real failure matches its own', async () => {
+test('every --json result has a valid JSON Schema, and real error output conforms to it', async () => {
   const ajv = new Ajv2020({ strict: false, validateFormats: false });
   const validators = new Map(
     [...(await findResultSchemas())].map(([name, data]) => [name, ajv.compile(toResultSchema(data))]),

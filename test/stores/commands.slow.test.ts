@@ -48,7 +48,7 @@ async function succeed(...args: string[]): Promise<string> {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('two servers with the same bucket name and different credentials are vault and second vault', async () => {
+  test('backups replicate between two S3 servers with the same bucket name and different credentials', async () => {
     const [vault, secondVault] = await Promise.all([start('MinIO'), start('MinIO')]);
     await configure({ vault, secondVault });
     await succeed('serve', '--once');
@@ -58,7 +58,7 @@ async function succeed(...args: string[]): Promise<string> {
     );
   });
 
-  test('a member on an S3 server has its own credentials, and doctor sees versions that never expire', async () => {
+  test('a member’s S3 server uses its own credentials, and doctor flags never-expiring versions', async () => {
     const { s3 } = await start('MinIO');
     const secretAccessKey = (await readFile(s3?.credentials?.secretAccessKey.file ?? '', 'utf8')).trim();
     const client = createS3Client({
@@ -82,7 +82,7 @@ async function succeed(...args: string[]): Promise<string> {
     expect((await run('members', 'add', 'bank-a')).stdout).toMatch(/DELET/);
   });
 
-  test('Google is the vault, Azure the second vault, and a new machine gets the config back', async () => {
+  test('backups go to Google Cloud and on to Azure, and a new machine recovers the config', async () => {
     const [vault, secondVault] = await Promise.all([start('fake-gcs-server'), start('Azurite')]);
     await configure({ vault, secondVault });
     await succeed('serve', '--once');
@@ -104,7 +104,7 @@ async function succeed(...args: string[]): Promise<string> {
   });
 
   describeWithPostgres('a database', () => {
-    test('is backed up to Google, copied to Azure, and restored from each', async () => {
+    test('a database is backed up to Google Cloud, copied to Azure, and restored from each', async () => {
       const [vault, secondVault] = await Promise.all([start('fake-gcs-server'), start('Azurite')]);
       const postgres = await startVolumeDatabases();
       servers.push(postgres);
@@ -137,7 +137,7 @@ async function succeed(...args: string[]): Promise<string> {
     });
   });
 
-  test('members at Google and Azure receive a chain', async () => {
+  test('chain backups are uploaded to consortium members’ buckets on Google Cloud and Azure', async () => {
     const [google, azure] = await Promise.all([start('fake-gcs-server'), start('Azurite')]);
     await configure({
       members: [

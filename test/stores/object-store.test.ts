@@ -17,17 +17,17 @@ const openFullBucket = (client: Partial<ObjectClient>) =>
 
 const refuse = (status: number) => Promise.reject(Object.assign(new Error('refused'), { status }));
 
-test('an object store that overwrites is refused', async () => {
+test('an object store that ignores conditional writes is refused', async () => {
   await expect(openFullBucket({}).probe(true)).rejects.toMatchObject({ name: 'VaultUnfit' });
 });
 
-test('credentials that may only read fail the probe, although its objects exist', async () => {
+test('read-only credentials fail the bucket’s write check, even if the test objects already exist', async () => {
   await expect(openFullBucket({ create: () => refuse(403) }).probe(true)).rejects.toMatchObject({
     name: 'VaultUnavailable',
   });
 });
 
-test('a retried write that finds its own object counts as written', async () => {
+test('a retried upload succeeds if its first try already stored the object', async () => {
   let stored: string | undefined;
   const create: ObjectClient['create'] = (_key, _body, writeId) => {
     stored ??= writeId;
@@ -62,7 +62,7 @@ describe('time limits', () => {
     ['the rest of a download', { read: async () => sendSlowly(3) }],
     ['an upload', { create: never }],
     ['a deletion', { remove: never }],
-  ])('a store that stalls in %s is given up', async (_, stalled) => {
+  ])('a request to an object store times out if %s stalls', async (_, stalled) => {
     const { vault, janitor } = openFullBucket({ read: async () => sendOneByte(), ...stalled });
     const useStore = async () => {
       await vault.get('a');
@@ -75,7 +75,7 @@ describe('time limits', () => {
     });
   });
 
-  test('a slow source, a long upload and a slow reader are no stall', async () => {
+  test('slow but steady uploads and downloads do not time out', async () => {
     const create: ObjectClient['create'] = async (_key, body) => {
       for await (const _ of body) await wait(5);
     };
@@ -88,7 +88,7 @@ describe('time limits', () => {
   });
 });
 
-test('a missing SDK is named, with the command that installs it', async () => {
+test('a missing cloud SDK is reported with the command that installs it', async () => {
   await expect(importSdk('@acme/absent')).rejects.toMatchObject({
     name: 'SdkMissing',
     remedy: expect.stringContaining('npm install @acme/absent'),

@@ -6,7 +6,7 @@ import { expect, test } from '@jest/globals';
 
 const ROOT = join(import.meta.dirname, '../..');
 
-test('a step with an environment, input, output or error outside its contract does not compile', () => {
+test('a workflow Lambda with wrongly typed environment, input, output or errors does not compile', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-types-'));
   try {
     for (const each of ['lambdas', 'lib', 'src', 'node_modules', 'package.json']) {

@@ -55,7 +55,7 @@ describe('a backed-up file', () => {
     },
   );
 
-  test('reading a stored file yields chunks that stay valid, and frees them only for a reader that retains none', async () => {
+  test('chunks read from a backup file stay valid unless the caller opts in to buffer reuse', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     const bytes = randomBytes(3_000_001);
     const artifact = await stored(bytes, { compress: 'zstd', encryption: createAgeEncryption([recipient]) });
@@ -65,25 +65,22 @@ describe('a backed-up file', () => {
     expect((await retainChunks({ reuseBuffer: true })).filter((chunk) => chunk.length > 0)).toEqual([]);
   });
 
-  test.each(ways)(
-    'a file with any changed bit is not opened as intact (%s, encrypted: %s)',
-    async (compress, secret) => {
-      const { identity, recipient } = await generateAgeIdentity();
-      const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
-      const artifact = await stored(createSampleBytes(500), { compress, encryption });
-      const whole = await readFile(join(folder, artifact.key));
-      for (let at = 0; at < whole.length; at += 11) {
-        const changed = Buffer.from(whole);
-        changed[at] = (changed[at] ?? 0) ^ (1 << (at % 8));
-        await writeFile(join(folder, artifact.key), changed);
-        await expect(
-          collect(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity))),
-        ).rejects.toMatchObject({
-          kind: expect.stringMatching(/violation|usage|unknown/),
-        });
-      }
-    },
-  );
+  test.each(ways)('reading a backup file detects any flipped bit (%s, encrypted: %s)', async (compress, secret) => {
+    const { identity, recipient } = await generateAgeIdentity();
+    const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
+    const artifact = await stored(createSampleBytes(500), { compress, encryption });
+    const whole = await readFile(join(folder, artifact.key));
+    for (let at = 0; at < whole.length; at += 11) {
+      const changed = Buffer.from(whole);
+      changed[at] = (changed[at] ?? 0) ^ (1 << (at % 8));
+      await writeFile(join(folder, artifact.key), changed);
+      await expect(
+        collect(openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity))),
+      ).rejects.toMatchObject({
+        kind: expect.stringMatching(/violation|usage|unknown/),
+      });
+    }
+  });
 
   test.each(['zstd', 'gzip', 'none'] as const)(
     'a truncated, extended or swapped file is reported as damaged (%s)',
@@ -170,7 +167,7 @@ describe('a backed-up file', () => {
   });
 
   test.each(['zstd', 'gzip'] as const)(
-    'storing a file keeps the order of large and small chunks in one buffer (%s)',
+    'storing a file keeps large and small chunks in order (%s)',
     async (compress) => {
       const sizes = [512, 1_048_576, 3, 524_287, 524_287, 524_288, 0, 2_097_152, 1];
       const parts = sizes.map((size) => randomBytes(size));
@@ -186,7 +183,7 @@ describe('a backed-up file', () => {
     },
   );
 
-  test('storing a file accepts chunks that are valid only until the next is requested', async () => {
+  test('a file is stored correctly even if its source reuses one buffer', async () => {
     const shared = Buffer.alloc(50_000);
     const source = async function* () {
       for (let piece = 0; piece < 40; piece += 1) {

@@ -25,7 +25,7 @@ async function createRecords() {
 }
 
 describe('records of reads and restore tests', () => {
-  test('damage cancels a backup’s “read” status, and a later good read clears the damage, in that vault only', async () => {
+  test('finding damage marks a backup unverified in that vault only, until a later check passes', async () => {
     const { record, load, vault } = await createRecords();
     await record(1, [read(1), read(2), { ...read(2), vault: 'second' } as Result]);
     await record(2, [damaged(2)]);
@@ -39,7 +39,7 @@ describe('records of reads and restore tests', () => {
     expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
   });
 
-  test('a chain counts as verified once all its blocks were read, as of the oldest read', async () => {
+  test('a chain counts as verified once all its blocks were checked, dated by the oldest check', async () => {
     const { record, load } = await createRecords();
     await record(1, [{ kind: 'read', blocks: [0, 99], files: [] }]);
     await record(2, [{ kind: 'read', blocks: [200, 299], files: [] }]);
@@ -49,7 +49,7 @@ describe('records of reads and restore tests', () => {
     expect(getReadAt(await load(), { blocks: [50, 299] })).toEqual(day(2));
   });
 
-  test('concurrent writers of verification records lose nothing', async () => {
+  test('verification results that are recorded concurrently are all kept', async () => {
     const { record, load } = await createRecords();
     await Promise.all([1, 2, 3].map((seq) => record(1, [damaged(seq)])));
     expect((await load()).damage).toHaveLength(3);
@@ -61,7 +61,7 @@ describe('records of reads and restore tests', () => {
     expect(await record(2, [damaged(1), { kind: 'task', task: 'retention' }])).toBeUndefined();
   });
 
-  test('a confirmed key applies to backups with the same recipients, or else to one backup', async () => {
+  test('a successful decryption test counts for all backups encrypted to the same keys', async () => {
     const { record, load } = await createRecords();
     await record(1, [
       { kind: 'key', seq: 1, opened: true },
@@ -72,7 +72,7 @@ describe('records of reads and restore tests', () => {
     expect(backups.map((each) => findKeyTest(evidence, each)?.opened)).toEqual([true, undefined, true, undefined]);
   });
 
-  test('of verification results dated in the future, only failures count', async () => {
+  test('future-dated verification results are ignored, unless they are failures', async () => {
     const { record, load } = await createRecords();
     await record(20, [read(1), damaged(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
     const evidence = await load(10);
@@ -81,7 +81,7 @@ describe('records of reads and restore tests', () => {
   });
 
   test.each(['forged', 'damaged', 'replayed'])(
-    'a %s verification record is reported, and clears no known damage',
+    'a %s file of verification results is reported, and known damage stays recorded',
     async (kind) => {
       const { record, load, vault } = await createRecords();
       await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
@@ -106,13 +106,13 @@ describe('records of reads and restore tests', () => {
     expect((await load()).restores).toHaveLength(100);
   });
 
-  test('a stray verification record with the highest possible number is reported as blocking new ones', async () => {
+  test('a stray verification result with the highest sequence number is reported as blocking new ones', async () => {
     const { record, vault } = await createRecords();
     await vault.putOnce(getEvidenceKey('node', MAX_SEQ), Buffer.of(1));
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });
   });
 
-  test('recorded damage ends when its backup expires, but a shared chunk’s lasts until the chunk is deleted', async () => {
+  test('damage is forgotten when its backup expires or, for a shared chunk, when that is deleted', async () => {
     const { record, load, vault } = await createRecords();
     const chunk = 'sets/node/pieces/a/1/x';
     await record(1, [damaged(1), damaged(1, chunk)]);
@@ -122,7 +122,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('the verification record stays small after thousands of reads', async () => {
+  test('the file of verification results stays small after thousands of checks', async () => {
     const { record, vault } = await createRecords();
     const key = await record(
       1,

@@ -32,7 +32,7 @@ const damages: [string, (sealed: Uint8Array) => Uint8Array][] = [
 
 describe('a damaged newest manifest, with', () => {
   test.each(damages)(
-    'a damaged newest manifest (%s) stops backups from starting, and the remedy fixes it',
+    'a damaged newest manifest (%s) blocks new backups until the suggested fix is applied',
     async (_, damaged) => {
       const { vault, sealed } = await twoSets();
       vault.objects.set(HEAD, damaged(sealed));
@@ -79,7 +79,7 @@ describe('the identity of a node', () => {
     ledger: buildReading('ledger', 'end', 7),
   };
 
-  test('a node’s identity is compared with the newest backup that records it, until it is changed on purpose', async () => {
+  test('a backup fails if the node’s id changed since the last one, unless the config changed', async () => {
     const vault = new MemoryVault();
     const fixture = { vault, keys };
     await runToyBackup(fixture, 'a', {}, as('PAR::a'));

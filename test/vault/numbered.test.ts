@@ -28,7 +28,7 @@ function filled(numbers: readonly number[]) {
   return { vault, listings: () => listings };
 }
 
-test('the highest document number is found, whatever was seen before and whatever is missing', async () => {
+test('the newest of a series of numbered files is found despite gaps, from any starting guess', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 3000 }), { maxLength: 40 });
   await fc.assert(
     fc.asyncProperty(numbers, fc.integer({ min: 0, max: 3100 }), async (some, near) => {
@@ -38,13 +38,13 @@ test('the highest document number is found, whatever was seen before and whateve
   );
 });
 
-test('the search for the newest document also finds the highest possible number, and ends there', async () => {
+test('the search for the newest numbered file ends at the highest possible number', async () => {
   for (const some of [[99_999_999], [1, 90_000_000], [7, 99_999_998, 99_999_999]]) {
     expect(await findNewestNumber(filled(some).vault, numbered)).toBe(Math.max(...some));
   }
 });
 
-test('finding the newest document takes one listing from a known position, and few after ten years', async () => {
+test('finding the newest of 21,900 numbered files takes few listings, and one with a good guess', async () => {
   const { vault, listings } = filled(Array.from({ length: 21_900 }, (_, n) => n + 1));
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);

@@ -61,7 +61,7 @@ describe('a ledger position that goes backwards', () => {
     [4, 2, []],
     [3, 2, [1]],
     [2, 50, [1]],
-  ])('going from migration 3 to %i with offset %i keeps the backups %j', async (migration, end, kept) => {
+  ])('a change from migration 3 to %i at offset %i protects the backups %j', async (migration, end, kept) => {
     const node = createNode();
     const inMigration = (id: number, offset: number) => {
       const { app, ledger } = at(offset);
@@ -86,7 +86,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await verifyVault({ ...options, depth: 'bytes' })).toMatchObject({ status: 'proven', findings: [] });
   });
 
-  test('a ledger rollback is detected even if a backup with an unknown position lies between', async () => {
+  test('a ledger rollback is detected even if a backup in between has no readable offset', async () => {
     const { backUp, listKept } = createNode();
     await backUp(1, at(207));
     await backUp(2, { ...at(0), ledger: { status: 'unknown', reason: 'unclear' } });
@@ -94,7 +94,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual([1]);
   });
 
-  test('a ledger rollback is expected after a restore since the last backup, but not after an earlier one', async () => {
+  test('a ledger rollback is accepted only if a restore happened since the last backup', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(207));
     await recordRestore(2);
@@ -107,19 +107,16 @@ describe('a ledger position that goes backwards', () => {
   test.each([
     [100, []],
     [99, [2]],
-  ])(
-    'a ledger position that drops to %i is explained by a restore only down to the restored backup’s position',
-    async (end, kept) => {
-      const { vault, backUp, listKept, recordRestore } = createNode();
-      await backUp(1, at(100));
-      await backUp(2, at(207));
-      const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
-      const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
-      await recordRestore(3, { set: 'toy-1/1', manifest, databases });
-      await backUp(4, at(end));
-      expect(await listKept()).toEqual(kept);
-    },
-  );
+  ])('after a restore to offset 100, a drop to offset %i is flagged only if it is lower', async (end, kept) => {
+    const { vault, backUp, listKept, recordRestore } = createNode();
+    await backUp(1, at(100));
+    await backUp(2, at(207));
+    const manifest = Sha256.parse((await readManifest(vault, 'toy-1', 1))?.sha256);
+    const databases = [{ component: 'ledger', database: 'ledger', keptAs: null }];
+    await recordRestore(3, { set: 'toy-1/1', manifest, databases });
+    await backUp(4, at(end));
+    expect(await listKept()).toEqual(kept);
+  });
 
   test('a ledger rollback is not explained by a restore that is dated in the future', async () => {
     const { backUp, listKept, recordRestore } = createNode();

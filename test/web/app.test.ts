@@ -57,7 +57,7 @@ describe('sign-in', () => {
     expect((await send('GET', '/api/state', session)).status).toBe(401);
   });
 
-  test('without a session, the console reads and does nothing', async () => {
+  test('without a session, the web console allows no reads and no actions', async () => {
     const { send, codes, countJobs } = await startApp();
     const ofAnotherConsole = (await startApp()).session;
     for (const headers of [{}, ofAnotherConsole, { authorization: `Bearer ${codes.at(-1)}` }]) {
@@ -77,7 +77,7 @@ describe('a request with a session', () => {
     { origin: 'https://example.com' },
     { origin: 'http://127.0.0.1:3000' },
     { origin: 'null' },
-  ])('a console request is refused with %j', async (foreign) => {
+  ])('the web console refuses a request with the foreign headers %j', async (foreign) => {
     const { send, session, codes, countJobs } = await startApp();
     const headers = { ...session, ...foreign } as Record<string, string>;
     expect((await send('GET', '/', headers)).status).toBe(403);
@@ -87,7 +87,7 @@ describe('a request with a session', () => {
     expect([await countJobs(), codes.length]).toEqual([0, 2]);
   });
 
-  test('a console request is answered through a tunnel on another port', async () => {
+  test('the web console works through a tunnel on another local port', async () => {
     const { send, session } = await startApp();
     const headers = { ...session, host: 'localhost:9000', origin: 'http://localhost:9000' };
     expect((await send('POST', '/api/actions', headers, VERIFY)).status).toBe(202);
@@ -124,7 +124,7 @@ describe('a request with a session', () => {
     [{ kind: 'backup', node: 'validator-1' }, 403],
     [{ kind: 'leave' }, 403],
     [{ kind: 'suspend', member: 'a', reason: 'x'.repeat(9000) }, 413],
-  ])('the console starts no action that is invalid, or needs what the console lacks (%#)', async (action, status) => {
+  ])('the web console rejects invalid or unavailable actions (%#)', async (action, status) => {
     const { send, session, countJobs } = await startApp();
     expect((await send('POST', '/api/actions', session, action)).status).toBe(status);
     expect(await countJobs()).toBe(0);
@@ -138,7 +138,7 @@ describe('a request with a session', () => {
   });
 });
 
-test('the page may load only from its own server, and is neither framed nor cached', async () => {
+test('the web console’s page loads only from its own server, and cannot be framed or cached', async () => {
   const { headers } = await (await startApp()).send('GET', '/');
   expect(headers.get('content-security-policy')).toMatch(
     /^default-src 'none'; script-src 'self';.*frame-ancestors 'none'/,

@@ -16,7 +16,7 @@ test.each([
   [['--member', 'bank-a'], /--api is missing/],
   [['--vault', 's3:/bucket'], /not the address of a vault/],
   [['--vault', 'vault', '--public-key', 'absent.pem'], /absent\.pem/],
-])('the console does not start with %j', async (args, message) => {
+])('the web console refuses to start with %j', async (args, message) => {
   const { exit, json } = await chain.cli('console', ...args);
   expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(message) } }]);
 });
@@ -40,7 +40,7 @@ test('with --vault, the console offers no action that writes to the local config
   expect(await listActions({ vault: 'another' })).toEqual(['verify']);
 });
 
-test('serve hosts no console without sign-in', async () => {
+test('`serve` refuses to host the web console unless sign-in is configured', async () => {
   const { exit, json } = await chain.cli('serve', '--console-listen', '127.0.0.1:0');
   expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(/needs sign-in/) } }]);
 });

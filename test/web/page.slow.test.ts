@@ -57,7 +57,7 @@ describeWithChromium('the console’s page', (getBrowser) => {
     toy = await buildToyVault({ backups: 3, chainBackups: 3, members: 2, now: new Date(Date.now() - 60_000) });
   });
 
-  test('the page escapes HTML and long texts, and axe finds no accessibility issue in any view, theme or width', async () => {
+  test('the web console escapes HTML, and passes accessibility checks in every view, theme and width', async () => {
     const awkward = { ...toy, vault: toy.vault.copy() };
     await addAwkwardRecords(awkward, new Date());
     await using folder = await writeToyFolder(awkward);
@@ -95,7 +95,7 @@ describeWithChromium('the console’s page', (getBrowser) => {
     expect(view.faults).toEqual([]);
   });
 
-  test('the page shows a damaged, newer, unreachable or empty vault as such, and never green', async () => {
+  test('the web console never shows a damaged, too new, unreachable or empty vault as green', async () => {
     const read = { ...toy, vault: toy.vault.copy() };
     const trust = await loadPinnedAndEndorsedKeys(read.vault, [toy.keys.publicKey]);
     const writer = { vault: read.vault, trust, network: NETWORK, signer: toy.keys.signer, by: 'verify' };
@@ -135,7 +135,7 @@ describeWithChromium('the console’s page', (getBrowser) => {
     await page.getByText('No backups of databases or keys').waitFor();
   });
 
-  test('the page turns grey when the console stops, and refuses a used sign-in link', async () => {
+  test('the web console’s page turns grey when its server stops, and refuses a used sign-in link', async () => {
     await using folder = await writeToyFolder(toy);
     await using program = await startConsoleProgram(folder.args, folder);
     const link = await program.takeLink();

@@ -118,7 +118,7 @@ describe('sign-in is refused', () => {
     ['another issuer’s token', () => ({ claims: { iss: 'https://evil.example' } }), /"iss"/],
     ['another sign-in’s token', () => ({ claims: { nonce: 'another' } }), /"nonce"/],
     ['a token that another key has signed', () => ({ key: createTokenKey() }), /signature/],
-  ])('sign-in is refused by %s', async (_name, forge, reason) => {
+  ])('sign-in is refused with %s', async (_name, forge, reason) => {
     const { signIn, getStatus, log } = await startConsole();
     provider.forge = forge();
     expect([(await signIn('operator')).status, await getStatus('api/state')]).toEqual([403, 401]);
@@ -144,7 +144,7 @@ describe('sign-in is refused', () => {
     expect(await getStatus('api/state')).toBe(401);
   });
 
-  test('forwarding headers neither sign anybody in nor change any address', async () => {
+  test('X-Forwarded headers neither sign anybody in nor change the console’s URLs', async () => {
     const { getStatus, follow, authorize } = await startConsole();
     expect(await getStatus('api/state', {}, FORGED)).toBe(401);
     expect(await follow('auth/login', {}, FORGED)).toContain(encodeURIComponent(`${URL_OF_CONSOLE}/auth/callback`));
@@ -162,7 +162,7 @@ describe('sign-in is refused', () => {
     expect(missing.log).toEqual([expect.stringMatching(/CONSOLE_SECRET is not set/)]);
   });
 
-  test('sign-in is refused while the provider is down, though existing sessions continue and sign-in recovers with it', async () => {
+  test('an identity provider outage blocks new sign-ins until it ends, but not existing sessions', async () => {
     const { signIn, getStatus, wait } = await startConsole();
     await signIn('viewer');
     provider.isDown = true;

@@ -63,7 +63,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     expect(await program.stop()).toBe(0);
   });
 
-  test('an administrator delivers to a member, suspends it, and resumes it once its folder passes the check', async () => {
+  test('an administrator uploads to a consortium member, suspends it, and resumes it after a check', async () => {
     const folder = await consortium.addMember('alpine-bank');
     await using program = await startConsoleProgram(['--allow-actions'], consortium);
     await using view = await openConsolePage(getBrowser(), program);
@@ -92,7 +92,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     expect(view.faults).toEqual([]);
   });
 
-  test('a hanging node makes the console’s Overview neither empty nor healthy', async () => {
+  test('the console’s overview still loads if a node hangs, and does not show it as healthy', async () => {
     const release = consortium.holdBlock(0);
     await using program = await startConsoleProgram([], consortium);
     await using view = await openConsolePage(getBrowser(), program);

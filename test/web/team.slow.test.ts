@@ -96,7 +96,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     expect(view.faults).toEqual([]);
   });
 
-  test('an operator adds a member, watches the delivery, downloads a file and signs out', async () => {
+  test('an operator adds a consortium member, watches the upload, downloads a file and signs out', async () => {
     const folder = join(consortium.cwd, 'members/bank-a');
     await mkdir(folder, { recursive: true });
     await using view = await openPage();

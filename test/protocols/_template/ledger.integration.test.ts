@@ -31,7 +31,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-test('a ledger that is added to the list of ledgers can be configured and planned', async () => {
+test('a newly added ledger type can be configured, and `plan` shows its backup steps', async () => {
   const result = (await run(['plan', '--json'], { cwd })).json();
   expect(result).toMatchObject({ ok: true, code: 'PLANNED', nodes: [{ node: 'node-1', protocol: 'template' }] });
   const { stdout } = await run(['plan'], { cwd });
@@ -39,7 +39,7 @@ test('a ledger that is added to the list of ledgers can be configured and planne
   expect(stdout).toContain('the indexer must not know blocks that the restored node does not have');
 });
 
-test('a new ledger’s part of the config is validated like any other', async () => {
+test('the config section of a newly added ledger type is validated like any other', async () => {
   await writeFile(join(cwd, 'wrong.yaml'), config().replace('rpc:', 'rcp:'));
   const { stderr, exit } = await run(['plan', '--config', 'wrong.yaml'], { cwd });
   expect(exit).toBe(2);

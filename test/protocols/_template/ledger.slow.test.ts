@@ -54,7 +54,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('a ledger added in its own folder can be checked, backed up, verified and shown', async () => {
+  test('a newly added ledger type works with doctor, backup, verify and status', async () => {
     expect(await cli('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await cli('backup')).toMatchObject({ ok: true, code: 'SEALED', set: 'node-1/1', verdict: 'proven' });
     expect(await cli('verify', '--deep')).toMatchObject({ ok: true, code: 'PROVEN_DEEP' });
@@ -64,7 +64,7 @@ nodes:
     });
   });
 
-  test('a new ledger passes a restore test, and its keys and databases can be restored', async () => {
+  test('a newly added ledger type passes a restore test, and its keys and databases restore', async () => {
     expect(await cli('drill')).toMatchObject({ code: 'DRILL_PASSED' });
     expect(await cli('restore', '--only', 'keys', '--to', 'keys.json')).toMatchObject({ code: 'WRITTEN' });
     expect(JSON.parse(await readFile(join(cwd, 'keys.json'), 'utf8'))).toEqual(KEYS);

@@ -48,7 +48,7 @@ afterAll(async () => {
 });
 
 describe('the users of a participant', () => {
-  test('a participant’s users are read page by page, with the parties that it hosts for every identity provider', async () => {
+  test('a participant’s users and its parties of every identity provider are read page by page', async () => {
     const server = await start({});
     const { users, parties } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users.map(({ user }) => user)).toEqual([...state.users.keys()].map((id) => ({ id })));
@@ -91,12 +91,12 @@ describe('the users of a participant', () => {
   test.each([
     ['another web page', '<html>'],
     ['other JSON', '{"participantId":7}'],
-  ])('users are not accepted from %s', async (_, body) => {
+  ])('a user backup fails if the Ledger API’s address returns %s', async (_, body) => {
     await using other = await serve((_request, response) => response.end(body));
     await expect(fetchUsersDocument(apiOf(other.origin), ports.now)).rejects.toMatchObject({ name: 'NotLedgerApi' });
   });
 
-  test('an endless list of users is refused', async () => {
+  test('a user backup fails if the Ledger API’s list of users never ends', async () => {
     await using other = await serve(({ url = '' }, response) => {
       if (url.includes('participant-id')) response.end(JSON.stringify({ participantId: state.id }));
       else response.end(JSON.stringify({ identityProviderConfigs: [], users: [], nextPageToken: 'again' }));
@@ -125,7 +125,7 @@ describe('logging in to the Ledger API', () => {
     clientSecret: { env: 'SECRET' },
   });
 
-  test('the Ledger API login is used for every call, and the stored list of users can be read again', async () => {
+  test('a user backup authenticates every Ledger API call, and stores a readable list', async () => {
     const server = await start({ admin: 'admin', reader: 'reader' });
     const stored: Buffer[] = [];
     const store: FetchPorts['store'] = async (bytes) => {
@@ -136,7 +136,7 @@ describe('logging in to the Ledger API', () => {
     expect(stored.map((bytes) => parseUsersDocument(bytes).users.length)).toEqual([25]);
   });
 
-  test('the token of a non-administrator is refused, with what to check', async () => {
+  test('a Ledger API token without admin rights fails with advice on what to check', async () => {
     const server = await start({ admin: 'admin', reader: 'reader' });
     granted = 'reader';
     await expect(captureUsers({ ledgerApi: server.origin, auth: auth() }, ports)).rejects.toMatchObject({

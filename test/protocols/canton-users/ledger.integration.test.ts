@@ -83,7 +83,7 @@ describe('the users of a participant', () => {
     expect(await json('drill', '--identity', 'identity.txt')).toMatchObject({ code: 'DRILL_PASSED' });
   });
 
-  test('a participant’s users are never stored unencrypted, and the receipt has only their count', async () => {
+  test('a participant’s users are stored only encrypted, and backup metadata has just their count', async () => {
     for (const { name, bytes } of await readAll(join(cwd, 'vault'))) {
       expect([name, bytes.includes('alice')]).toEqual([name, false]);
     }
@@ -130,7 +130,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(fresh.calls.filter((call) => call.startsWith('POST'))).toEqual([]);
   });
 
-  test('if one user cannot be created, the others are, and a second run adds that one', async () => {
+  test('a user restore continues past a user that fails, and a rerun adds that user', async () => {
     let users = 0;
     fault = (method, path) => {
       if (method !== 'POST' || path !== '/v2/users') return undefined;
@@ -173,7 +173,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(restored.parties.size).toBe(0);
   });
 
-  test('restoring the users a second time changes nothing', async () => {
+  test('restoring a participant’s users a second time changes nothing', async () => {
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2099-01-01T00:00:00Z' },
     ];
@@ -183,7 +183,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(fresh.calls.slice(before).filter((call) => call.startsWith('POST'))).toEqual([]);
   });
 
-  test('`restore apply` does not restore users, and the plan names the command that does', async () => {
+  test('`restore apply` skips Ledger API users, and the restore plan names the command for them', async () => {
     const { stdout } = await cli('restore', 'plan', '--out', 'plan.json', '--config', 'new.yaml');
     expect(stdout).toContain('Run `ledgerhold restore users` when the restored participant runs');
     expect(stdout).not.toContain('restore apply');
@@ -205,14 +205,14 @@ describe('the deduplication of a restored participant', () => {
     participant.state.namesAll = false;
   });
 
-  test('command deduplication works again once synchronizer time passes the stop time plus the tolerance', async () => {
+  test('`restore await-dedup` allows commands once synchronizer time passes stop time plus tolerance', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
     expect(stdout).toContain('is at 2026-11-21T08:01:30.000000Z, needs more than 2026-11-21T08:01:00.000000Z');
   });
 
-  test('the deduplication check lists the synchronizers to which the participant is not connected', async () => {
+  test('`restore await-dedup` lists the synchronizers to which the participant is not connected', async () => {
     const old = 'old::1220ab';
     const passed = 'passed::1220ab';
     participant.state.namesAll = true;
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('the deduplication check waits, and shows its two conditions separately', async () => {
+  test('`restore await-dedup` keeps waiting, and shows only the time that is not reached yet', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
   });
 
-  test('deduplication is unknown before Canton 3.6, which does not report its progress', async () => {
+  test('`restore await-dedup` reports "unknown" before Canton 3.6, which does not expose its progress', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);
@@ -253,7 +253,7 @@ describe('the deduplication of a restored participant', () => {
     ['--stopped', '21.11.2026', 'is not a date or time'],
     ['--stopped', '2999-01-01', 'is later than now'],
     ['--tolerance', '60', 'is not a duration'],
-  ])('the deduplication check refuses %s %s', async (option, value, why) => {
+  ])('`restore await-dedup` rejects the option %s %s', async (option, value, why) => {
     const ended = await cli('restore', 'await-dedup', option, value, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([2, { error: { message: expect.stringContaining(why) } }]);
   });

@@ -24,7 +24,7 @@ const nodeWith = (more: object) =>
     ...more,
   });
 
-test('a Lambda logs in and backs up the users, as configured', async () => {
+test('a Lambda logs in to the Ledger API and backs up the participant’s users', async () => {
   await using participant = await startLedgerApi(undefined, { admin: 'admin' });
   const forms: string[] = [];
   await using tokens = await serve(async (request, response) => {
@@ -61,7 +61,7 @@ test.each([
     '`auth`',
   ],
   ['an address without TLS outside of a private network', { vpc: undefined }, '`ledgerApi`'],
-])('a config with %s cannot be deployed', (_, more, why) => {
+])('a backup of Canton users cannot be deployed to AWS with %s', (_, more, why) => {
   expect(explainUsersNotOnAws(nodeWith(more))).toContain(why);
   expect(getUsersAwsCaptureSource(nodeWith(more))).toHaveProperty('elsewhere');
 });

@@ -14,7 +14,7 @@ describe('an upgrade of a synchronizer', () => {
     );
   });
 
-  test('no upgrade is reported if the backup knows the newest synchronizer, or only another was upgraded', () => {
+  test('no synchronizer upgrade is reported if the backup postdates it, or uses another synchronizer', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, current], [current])).toBeUndefined();
     expect(describeSynchronizerUpgradeSinceSet([other], [old, current, other])).toBeUndefined();
   });
@@ -35,7 +35,7 @@ describe('commands are safe again after two waits', () => {
     ]);
   });
 
-  test('the check after a restore uses the time of each synchronizer’s newest physical instance', () => {
+  test('the check after a restore takes event times from the newest physical synchronizer', () => {
     const found = reached('later-timestamp', {
       common_static_strings: [old, current, other].map((string, id) => ({ id: String(id), string })),
       common_sequenced_events: ['7', '9', '5'].map((ts, index) => ({ physical_synchronizer_idx: String(index), ts })),

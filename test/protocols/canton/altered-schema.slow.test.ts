@@ -36,7 +36,7 @@ describeWithPostgres('the restored databases of a recorded network', () => {
     });
     afterAll(() => server?.stop());
 
-    test.each(CANTON_ROLES)('SQL queries on the %s give the same answers as its dump', async (role) => {
+    test.each(CANTON_ROLES)('SQL queries on a restored Canton %s give the same answers as its dump', async (role) => {
       expect(await facts(role)).toEqual(loadRecordedFacts('a')[role]);
     });
 
@@ -58,7 +58,7 @@ describeWithPostgres('the restored databases of a recorded network', () => {
         'DELETE FROM sequencer_synchronizer_configuration',
         'sequencer_synchronizer_configuration is empty',
       ],
-    ])('a %s after %s cannot be verified, and the reason is given', async (altered, command, reason) => {
+    ])('a Canton %s database is unverified, with a reason, after %s', async (altered, command, reason) => {
       await sql('postgres', `CREATE DATABASE altered TEMPLATE ${altered}`);
       await sql('altered', command);
       const readings = await Promise.all(

@@ -32,7 +32,7 @@ function verdictOf(set: 'a' | 'b') {
 }
 
 describe('a recorded Canton network', () => {
-  test('Canton dumps in the right order verify, on the physical synchronizer that both name', () => {
+  test('Canton dumps verify if participant and mediator were dumped before the sequencer', () => {
     expect(verdictOf('a')).toMatchObject({
       status: 'proven',
       comparisons: [
@@ -46,7 +46,7 @@ describe('a recorded Canton network', () => {
     });
   });
 
-  test('dumping the sequencer before its participant is a violation, and both times are reported', () => {
+  test('dumping the sequencer before its participant fails verification, and both times are reported', () => {
     const verdict = verdictOf('b');
     expect(verdict).toMatchObject({
       status: 'violated',
@@ -63,7 +63,7 @@ describe('a recorded Canton network', () => {
     );
   });
 
-  test('each node of a recorded Canton network is identified from its database', () => {
+  test('each Canton node’s identity is read from its database', () => {
     const identities = CANTON_ROLES.map((role) => read(role, loadRecordedFacts('a')[role])).map((reading) =>
       reading.status === 'known' ? reading.identity?.replace(/::1220[0-9a-f]{64}$/, '') : reading.status,
     );
@@ -160,7 +160,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a non-numeric position is reported, and so are two schemas that disagree', () => {
+  test('a non-numeric Canton offset is reported, and so are two schemas that disagree', () => {
     expect(read('participant', buildLedgerFacts('12e3'))).toMatchObject({
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',
@@ -177,7 +177,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a participant’s position is unknown if its id differs from its database’s', () => {
+  test('a participant’s ledger offset is unknown if its database has two different ids', () => {
     const facts = buildLedgerFacts('7', {
       common_node_id: buildRows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
     });

@@ -5,7 +5,7 @@ test.each([
   ['connected-synchronizer : Not Initialized'],
   ['connected-synchronizer : Failed(Disconnected from synchronizer)'],
   ['sequencer-connection-pool : Fatal(Closed)'],
-])('a node is unhealthy if it reports %s', (line) => {
+])('a Canton node is unhealthy if it reports %s', (line) => {
   expect(findHealthProblem(`db-storage : Ok()\r\n${line}\r\nsequencer-client : Not Initialized`)).toBe(line);
 });
 
@@ -17,6 +17,6 @@ test.each([
     'sequencer-connection-pool : Ok()\ninternal-sequencer-connection-b-0 : Failed(Down)',
   ],
   ['the answer is not Canton’s', ''],
-])('a node counts as healthy if %s', (_, body) => {
+])('a Canton node counts as healthy if %s', (_, body) => {
   expect(findHealthProblem(body)).toBeUndefined();
 });

@@ -31,7 +31,7 @@ interface Recorded {
 whenRecorded(
   `recorded dumps of a Canton network${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`,
   () => {
-    test.each(['a', 'b'])('the recorded backup %s has the expected ledger positions and verdict', async (set) => {
+    test.each(['a', 'b'])('the real Canton backup %s has the expected offsets and verdict', async (set) => {
       const recorded: Recorded = JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'))[set];
       const readings = await Promise.all(CANTON_ROLES.map((role) => readingOf(set, role)));
       const values = readings.map(({ reading }) => reading.counters.map(({ name, value }) => [name, value]));
@@ -54,12 +54,12 @@ whenRecorded(
       );
     });
 
-    test.each(['a', 'b'] as const)('the test fixture matches the recorded backup %s', async (set) => {
+    test.each(['a', 'b'] as const)('the test fixture matches the real Canton backup %s', async (set) => {
       const facts = await Promise.all(CANTON_ROLES.map(async (role) => [role, await factsOf(`${set}-${role}.dump`)]));
       expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });
 
-    test('a validator’s empty schema has an unknown position as an app, and is refused as a participant', async () => {
+    test('an empty validator database is unverified as an app’s, and refused as a participant’s', async () => {
       const facts = await factsOf('validator-splice-0.4.15-EMPTY.dump', splice);
       expect(splice.positions.read('validator-app', facts)).toMatchObject({ status: 'unknown' });
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });

@@ -59,7 +59,7 @@ describe('a validator app’s dump', () => {
         'store_descriptors.descriptor': descriptor(id),
       }),
     ],
-  ])('an app’s dump must belong to the participant that %s names', (_, naming) => {
+  ])('an app’s dump verifies only with the participant named in %s', (_, naming) => {
     const judgeApp = (id: string) =>
       judgeReadings(splice, read('validator-app', app(200n, naming(id)), splice), participant);
     expect(judgeApp(VALIDATOR_ID).status).toBe('proven');
@@ -70,7 +70,7 @@ describe('a validator app’s dump', () => {
     });
   });
 
-  test('among several dumps, an app’s is compared only with its own participant’s', () => {
+  test('an app’s dump is compared only with its own participant’s dump', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
     const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
@@ -104,7 +104,7 @@ describe('the recorded sequencer', () => {
   const prunedTo = (ts: bigint) =>
     read('sequencer', { ...facts.sequencer, sequencer_lower_bound: buildRows({ ts: String(ts) }) });
 
-  test('the recorded sequencer lists its members without itself, and has pruned nothing', () => {
+  test('a real sequencer’s database lists its mediator and participant, and shows no pruning', () => {
     const { members, peers, servesFrom } = read('sequencer', facts.sequencer);
     expect({ members, peers, servesFrom }).toEqual({
       members: [read('mediator', facts.mediator).identity, participant.identity],
@@ -124,13 +124,13 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('a participant older than the sequencer’s pruning point is unverified, unless a second sequencer has the events', () => {
+  test('a participant dump older than the sequencer’s pruning needs another sequencer that has the events', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest - 1n)).status).toBe('proven');
     expect(judgeReadings(canton, participant, prunedTo(newest)).status).toBe('unknown');
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('a sequencer matches an older receipt that has only positions, but not one with other members', () => {
+  test('a sequencer dump matches older metadata without a member list, but not a different list', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

@@ -24,14 +24,14 @@ test.each(['canton', 'splice', 'splice-sv'])(
   },
 );
 
-test('after a restore, a mediator must repeat its key changes, and an app has no such step', async () => {
+test('restore instructions tell a mediator, but not an app, to repeat its key changes', async () => {
   const mediator = (await listSteps('canton', { component: 'mediator', role: 'mediator' })).join('\n');
   expect(mediator).toMatch(/^# start the node.*remove_key/s);
   expect(mediator).not.toContain('DAR');
   expect(await listSteps('canton', { component: 'app', role: 'app' })).toHaveLength(2);
 });
 
-test('a network’s plan keeps a participant from connecting before any node starts', async () => {
+test('a network restore plan first disables a participant’s auto-connect, then starts the nodes', async () => {
   const planNode = async (node: string, role: string) => ({
     node,
     deployment: await buildStopAndStartSteps(undefined, undefined, getProtocol('canton'), [{ component: role, role }]),

@@ -60,7 +60,7 @@ describe('a file of blocks', () => {
   test.each([
     ['in its middle', (at: number) => startOf(3) + at],
     ['in its last block', (at: number) => startOf(5) + at],
-  ])('a file cut %s is damaged, and the block’s offset is reported', (_where, cutAt) => {
+  ])('a block file cut %s is reported as damaged, with the block’s offset', (_where, cutAt) => {
     for (const at of [1, 2, 3, 100]) {
       const { problems, last } = verify(file.subarray(0, cutAt(at)));
       const text = expect.stringMatching(new RegExp(`^byte ${cutAt(0)}: the file ends inside a block`)) as unknown;
@@ -69,13 +69,13 @@ describe('a file of blocks', () => {
     }
   });
 
-  test('a missing block is reported at the block after it', () => {
+  test('a gap in a block file is reported at the block after it', () => {
     expect(verify(...without(3)).problems).toEqual([
       { error: 'ChainBroken', text: 'block 4 follows block 2', block: 4, offset: startOf(3) },
     ]);
   });
 
-  test('swapped blocks are each reported', () => {
+  test('swapped blocks in a block file are each reported', () => {
     const [a, b, c, d, e, f] = chain.blocks as [Uint8Array, Uint8Array, Uint8Array, Uint8Array, Uint8Array, Uint8Array];
     const { problems } = verify(a, b, d, c, e, f);
     expect(problems.map(({ error, block }) => [error, block])).toEqual([
@@ -85,7 +85,7 @@ describe('a file of blocks', () => {
     ]);
   });
 
-  test('a block from another chain breaks the file there and at the next block', async () => {
+  test('a block from another chain fails verification, and so does the block after it', async () => {
     const other = await buildToyChain(BLOCKS.map((block, at) => (at === 1 ? { ...block, fields: [9] } : block)));
     const { problems } = verify(...chain.blocks.map((block, at) => (at === 3 ? (other.blocks[3] ?? block) : block)));
     expect(problems).toEqual([
@@ -133,7 +133,7 @@ describe('a file of blocks', () => {
     ]);
   });
 
-  test('verification keeps unknown block fields, and says how many were not checked', async () => {
+  test('verification accepts unknown block fields, and says how many were not checked', async () => {
     const { blocks } = await buildToyChain([{}, { withdrawals: [], more: [[1, 2], Uint8Array.of(3)] }]);
     expect(verify(...blocks)).toMatchObject({ blocks: 2, unchecked: 2, problems: [] });
   });
@@ -151,7 +151,7 @@ const SEALS: readonly (readonly [string, (n: number) => Seal])[] = [
 ];
 
 describe('a chain of the Istanbul family', () => {
-  test.each(SEALS)('a chain of %s verifies by the hash rule that its headers imply', async (rule, seal) => {
+  test.each(SEALS)('a chain of %s verifies, with its hashing scheme read from the headers', async (rule, seal) => {
     const { blocks, hashes } = await buildToyChain(
       BLOCKS.map((block, n) => ({ ...block, ...(n > 0 && { seal: seal(n) }) })),
     );
@@ -163,7 +163,7 @@ describe('a chain of the Istanbul family', () => {
     });
   });
 
-  test('a chain may change its header hash rule from block to block', async () => {
+  test('a chain verifies even if its header hashing scheme changes between blocks', async () => {
     const seals = [undefined, buildIbftSeal(), buildIbftSeal(), buildQbftSeal(), buildIbft2Seal(), undefined];
     const blocks = BLOCKS.map((block, at) => ({ ...block, ...(seals[at] && { seal: seals[at] }) }));
     const { problems, rules } = verify(...(await buildToyChain(blocks)).blocks);
@@ -213,7 +213,7 @@ describe('one flipped bit in a chain file', () => {
   }
 
   test.each([['keccak', undefined] as const, ...SEALS])(
-    'a changed byte in a chain of %s is found, except in the round, the seals and the last header',
+    'a changed byte in a chain of %s is found, except in the round, signatures and last header',
     async (_rule, seal) => {
       const seals = BLOCKS.map((_, n) => (n === 0 ? undefined : seal?.(n)));
       const { blocks } = await buildToyChain(

@@ -31,7 +31,7 @@ async function* each(blocks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> 
 }
 
 describe('a range of blocks', () => {
-  test('blocks that arrive in a reused Buffer verify, also under the less common hash rule', async () => {
+  test('exported blocks verify even if the stream reuses one Buffer for all of them', async () => {
     const seal = buildQbftSeal();
     const { blocks, hashes } = await buildToyChain([{}, {}, {}].map(() => ({ seal: { ...seal, hashed: seal.extra } })));
     async function* reuseBuffer(): AsyncGenerator<Uint8Array> {
@@ -59,7 +59,7 @@ describe('a range of blocks', () => {
     ['that ends with another block', { endHash: other }, /block 5 is .*, but the network says 0x9999/],
     ['that begins later', { start: 1 }, /the first block is 2, not 1/],
     ['that ends earlier', { end: 6 }, /the last block is 5, not 6/],
-  ])('exporting a range %s than expected fails before the last byte is written', async (_, changes, message) => {
+  ])('exporting a block range %s than expected fails before the last byte is written', async (_, changes, message) => {
     await expect(through(changes)).rejects.toMatchObject({
       name: 'ChainBroken',
       message: expect.stringMatching(message),

@@ -8,7 +8,7 @@ import { wrapRlpList } from '../../../src/protocols/ethereum/files/receipts.ts';
 import { verifySealedChain } from '../../support/chain/sealed-chain.ts';
 import { buildQbftSeal, buildToyChain } from '../../support/chain/writer.ts';
 
-test('a block list with too many items is refused', () => {
+test('a block with too many items in one RLP list is refused', () => {
   const countItems = (count: number) => {
     const list = wrapRlpList([Buffer.alloc(count, 0xc0)]);
     return readItemOffsets(list, 0, list.length, []);

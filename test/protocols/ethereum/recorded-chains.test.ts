@@ -44,7 +44,7 @@ describeWithRecordings('recorded chains', () => {
     ['qbft', 'private-chains/qbft'],
     ['ibft', 'private-chains/ibft'],
     ['keccak', 'private-chains/raft'],
-  ] as const)('a chain of %s verifies by its own hash rule, and by no other', async (rule, folder) => {
+  ] as const)('a chain of %s verifies only with its own block hashing scheme', async (rule, folder) => {
     const file = RECORDED_CHAINS.map((chain) => chain.file).find((name) => name.startsWith(folder)) ?? '';
     for (const other of HASH_RULES) {
       const { problems } = await verifyChainFile(getRecordingPath(file), { rule: other, keccak });
@@ -52,7 +52,7 @@ describeWithRecordings('recorded chains', () => {
     }
   });
 
-  test.each(['ibft', 'qbft', 'raft'])('the hashes of %s are those that the node gave while it ran', (chain) => {
+  test.each(['ibft', 'qbft', 'raft'])('block hashes computed from %s match the live node’s', (chain) => {
     const file = `private-chains/${chain}/${chain === 'raft' ? 'chain' : 'chain-node0'}.rlp`;
     const recorded = JSON.parse(
       readFileSync(getRecordingPath(`private-chains/${chain}/hashes-node0-live.json`), 'utf8'),

@@ -70,7 +70,7 @@ describe('a Core Lightning node', () => {
   test.each([
     ['26.06', { backed_up_channel_ids: [] }],
     ['25.09', {}],
-  ])('version %s keeps the recovery file with its channels if it was started without its database', async (_, ids) => {
+  ])('a backup of Core Lightning %s fails if its recovery file has suddenly lost all channels', async (_, ids) => {
     const before = { ...node.answers };
     node.answers['getemergencyrecoverdata'] = { result: { filedata: recovery.toString('hex'), ...ids } };
     node.answers['staticbackup'] = { result: { scb: [] } };
@@ -99,7 +99,7 @@ describe('a Core Lightning node', () => {
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
-  test('an older version’s recovery file is read from disk instead', async () => {
+  test('emergency.recover is read from disk if Core Lightning is too old to serve it over RPC', async () => {
     const { getemergencyrecoverdata } = node.answers;
     delete node.answers['getemergencyrecoverdata'];
     expect(await json('backup')).toMatchObject({ code: 'RECOVERY_UNREADABLE' });
@@ -130,7 +130,7 @@ describe('a Core Lightning node', () => {
     expect(stdout).not.toContain('not-to-be-shown');
   });
 
-  test('a Lightning node gets a warning if its config adds the plugin, and another line removes it', async () => {
+  test('a warning appears if a Lightning config adds the backup plugin and another line disables it', async () => {
     const before = { ...node.answers };
     node.answers['plugin'] = { result: { command: 'list', plugins: [{ name: '/usr/libexec/pay', active: true }] } };
     const { stdout } = await cli('doctor');
@@ -138,7 +138,7 @@ describe('a Core Lightning node', () => {
     expect(stdout.replace(/\s+/g, ' ')).toContain('its database is not replicated: the config has');
   });
 
-  test('a Lightning node is reported while its changes are only in its local spool', async () => {
+  test('`doctor` reports a Lightning node whose changes are buffered locally and not yet replicated', async () => {
     const spool = join(node.folder, 'ledgerhold-spool');
     Spool.open(join(spool, 'shop')).add({ version: 7, statements: ['any'] }, 1000);
     expect((await cli('doctor')).stdout.replace(/\s+/g, ' ')).toContain('it is running without its replica, and');

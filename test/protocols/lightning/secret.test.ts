@@ -33,7 +33,7 @@ describe('an hsm_secret', () => {
   test.each([
     ['encrypted', randomBytes(73)],
     ['words and passphrase', words(ABANDON, randomBytes(32))],
-  ])('an hsm_secret in the format "%s" is recognized only by its format', (form, bytes) => {
+  ])('an hsm_secret in the format "%s" is recognized, but gives no node id', (form, bytes) => {
     expect(detectSecretFormat(bytes)).toBe(form);
     expect(deriveNodeIdReadingFromSecret(bytes)).toMatchObject({ status: 'known', identity: null });
   });

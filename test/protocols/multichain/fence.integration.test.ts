@@ -81,7 +81,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('a restore is refused while the old node runs, whatever the operator says, since both could spend the same funds', async () => {
+  test('a MultiChain restore is refused while the old node runs, since both could spend the same funds', async () => {
     const [{ address } = { address: '' }] = network.keys;
     for (const more of [[], ['--fenced'], ['--because', 'its machine is gone']]) {
       expect(await apply(...more)).toMatchObject({
@@ -132,7 +132,7 @@ nodes:
     expect(headers[0]).not.toHaveProperty('authorization');
   });
 
-  test('a restore needs no confirmation once the old node is silent and no peer sees it', async () => {
+  test('a MultiChain restore needs no confirmation once the old node is down and no peer sees it', async () => {
     await all();
     await stop(master);
     expect(await apply('--dry-run')).toMatchObject({ code: 'PREVIEWED', fence: { state: 'fenced', missing: [] } });
@@ -163,7 +163,7 @@ nodes:
     }
   });
 
-  test('a restore needs a confirmation if anyone can connect, since peers cannot tell who is connected', async () => {
+  test('if anyone may connect to the chain, the operator must confirm that the old node is stopped', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     expect(await apply('--fenced')).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
@@ -186,7 +186,7 @@ nodes:
     expect((await cli('backup')).stderr).toContain(warning);
   });
 
-  test('a restore into a node that is behind is refused, even as a dry run, and is not recorded', async () => {
+  test('a MultiChain restore into a node that lags behind is refused, even as a dry run', async () => {
     await stop(master);
     network.chain.height -= 1;
     expect(await apply('--dry-run')).toMatchObject({ code: 'SET_BLOCK_MISSING' });
@@ -194,7 +194,7 @@ nodes:
     expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toBeUndefined();
   });
 
-  test('a restore reports an old node in `replaces` that has come back, even if no peer announces an address', async () => {
+  test('a backup warns if the replaced MultiChain node comes back after a restore', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     const port = Number(new URL(master?.origin ?? '').port);
@@ -216,7 +216,7 @@ nodes:
     });
   });
 
-  test('a restore is refused while the standby works in place of the old node', async () => {
+  test('a MultiChain restore is refused while the standby has taken over from the old node', async () => {
     await stop(master);
     await config(fresh, `, standby: { rpc: '${replica?.origin}', ${auth} }`);
     expect(await apply('--fenced')).toMatchObject({
@@ -227,7 +227,7 @@ nodes:
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('a restore is refused while a peer sees the old node, though it does not answer here', async () => {
+  test('a MultiChain restore is refused while a peer still sees the unreachable old node', async () => {
     await all();
     // As behind a firewall.
     await master?.[Symbol.asyncDispose]();
@@ -238,7 +238,7 @@ nodes:
     });
   });
 
-  test('a restore does not mistake a new node for the old one when both announce one address, as after -initprivkey', async () => {
+  test('a restore does not mistake the new node for the old one if both announce the same address', async () => {
     await all();
     await stop(master);
     const [key] = network.keys;
@@ -270,7 +270,7 @@ nodes:
     });
   });
 
-  test('a restore accepts and records the operator’s statement where nothing can be checked', async () => {
+  test('a restore records the operator’s word that the old node is stopped if it cannot check', async () => {
     await stop(master);
     expect(await apply()).toMatchObject({
       code: 'FENCE_MISSING',
@@ -295,7 +295,7 @@ nodes:
     );
   });
 
-  test('a plan is refused if the config names another node than the plan does', async () => {
+  test('a restore plan is refused if the config now points to a different node', async () => {
     await stop(master);
     await config(replica);
     expect(await apply('--fenced')).toMatchObject({
@@ -305,7 +305,7 @@ nodes:
     expect(replica?.wallet.size).toBe(1);
   });
 
-  test('a second restore detects the node that an earlier restore gave the same keys', async () => {
+  test('a second MultiChain restore detects the node that already got the same keys', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });

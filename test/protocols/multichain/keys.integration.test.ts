@@ -35,7 +35,7 @@ const capture = async (node: MockMultiChainNode, more?: object): Promise<Stored>
 };
 
 describe('the address of a key', () => {
-  test('two implementations derive the same address, for any chain’s address format', () => {
+  test('MultiChain address derivation matches a second implementation, for any address format', () => {
     for (let n = 0; n < 20; n += 1) {
       const { chain, keys } = makeNetwork(1);
       const [key] = keys;
@@ -111,7 +111,7 @@ describe('backing up a wallet', () => {
     }
   });
 
-  test('a node that has lost its wallet.dat is refused: it lists all addresses, but owns none', async () => {
+  test('a wallet backup refuses a node that lost its wallet.dat but still lists its addresses', async () => {
     const network = makeNetwork(2);
     await using node = await startOwner(network);
     for (const { address } of network.keys) node.put({ address, isLost: true });
@@ -141,7 +141,7 @@ describe('backing up a wallet', () => {
     expect(node.answer('getwalletinfo')).toEqual(before);
   });
 
-  test('a wallet backup also unlocks a damaged wallet, and leaves an unlocked one alone', async () => {
+  test('a wallet backup unlocks even a damaged encrypted wallet, and leaves an unlocked one alone', async () => {
     await using node = await startOwner(makeNetwork(2), { passphrase: password, isDamaged: true });
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     expect((await capture(node, more)).keys).toHaveLength(2);
@@ -159,7 +159,7 @@ describe('backing up a wallet', () => {
     expect(await capture(node)).toMatchObject({ watchOnly: [{ address, label: 'escrow' }], scripts: [] });
   });
 
-  test('a wallet backup continues while an asset is not in a block yet', async () => {
+  test('a wallet backup succeeds while a newly issued asset is still unconfirmed', async () => {
     const network = makeNetwork(1);
     const [{ address } = { address: '' }] = network.keys;
     network.chain.balances.set(address, { block: 41, balance: [{ name: 'silver', assetref: null, qty: 5 }] });
@@ -210,7 +210,7 @@ describe('backing up a wallet', () => {
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
   });
 
-  test('a node that returns the wrong key for an address is refused', async () => {
+  test('a wallet backup fails if the node returns the wrong key for an address', async () => {
     const network = makeNetwork(2);
     const [one, other] = network.keys;
     if (one === undefined || other === undefined) throw new Error('no keys');
@@ -278,7 +278,7 @@ describe('restoring a wallet’s keys', () => {
     await expect(putBack(deaf, bytes)).rejects.toMatchObject({ name: 'ImportIncomplete' });
   });
 
-  test('a node that lost its wallet.dat gets the keys that it still lists, and can be backed up again', async () => {
+  test('a node that lost its wallet.dat gets its keys restored, and can be backed up again', async () => {
     const network = makeNetwork(2);
     const [watched = '', later = ''] = [0, 1].map(() => deriveKey(randomBytes(32), network.chain.parameters).address);
     const bytes = await captured(network, (old) => old.answer('importaddress', watched));
@@ -290,7 +290,7 @@ describe('restoring a wallet’s keys', () => {
     expect((await capture(node)).watchOnly).toEqual([{ address: watched }]);
   });
 
-  test('a key restore reports subscriptions that the node cannot have yet', async () => {
+  test('a key restore reports streams that the node cannot subscribe to yet', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network, (old) => old.answer('subscribe', ['root', 'mail', 'gold']));
     const chain = { ...network.chain, streams: network.chain.streams.slice(0, 1), assets: [] };
@@ -301,7 +301,7 @@ describe('restoring a wallet’s keys', () => {
     });
   });
 
-  test('a key restore finds what has happened since the backup, and says how far the chain has advanced', async () => {
+  test('a key restore reports the new blocks and changed balances since the backup', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     const [{ address } = { address: '' }] = network.keys;
@@ -320,33 +320,30 @@ describe('restoring a wallet’s keys', () => {
   test.each([
     ['is at block 8', { height: 8 }],
     ['is on another branch', { height: 53, hashAt: () => 'ab'.repeat(32) }],
-  ])(
-    'importing keys into a node that %s is refused, unless the check of the backup’s block is waived',
-    async (found, view) => {
-      const network = makeNetwork(1);
-      network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
-      const bytes = await captured(network);
-      const fixed = { getpeerinfo: [{}] };
-      await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
-      const error = await captureRejection(putBack(node, bytes));
-      expect(error).toMatchObject({
-        name: 'SetBlockMissing',
-        message: expect.stringContaining(`master ${found}, and lacks block 40`),
-      });
-      expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
-      const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
-      await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
-        name: 'SetBlockMissing',
-      });
-      expect(node.wallet.size).toBe(0);
-      expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
-        mining: expect.stringContaining('it lacks block 40 of the backup'),
-      });
-      expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
-    },
-  );
+  ])('a key restore into a node that %s is refused, unless the operator overrides it', async (found, view) => {
+    const network = makeNetwork(1);
+    network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
+    const bytes = await captured(network);
+    const fixed = { getpeerinfo: [{}] };
+    await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
+    const error = await captureRejection(putBack(node, bytes));
+    expect(error).toMatchObject({
+      name: 'SetBlockMissing',
+      message: expect.stringContaining(`master ${found}, and lacks block 40`),
+    });
+    expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
+    const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
+    await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
+      name: 'SetBlockMissing',
+    });
+    expect(node.wallet.size).toBe(0);
+    expect(await putBack(node, bytes, { lostBlock })).toMatchObject({
+      mining: expect.stringContaining('it lacks block 40 of the backup'),
+    });
+    expect(node.answer('getinfo')).toMatchObject({ miningpaused: true });
+  });
 
-  test('a key restore is refused while a peer has a longer chain, connected or only named in the config', async () => {
+  test('a key restore is refused while a connected or configured peer has a longer chain', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network);
     const fixed = { getpeerinfo: [{ startingheight: 3, synced_headers: 45 }] };
@@ -379,7 +376,7 @@ describe('restoring a wallet’s keys', () => {
     },
   );
 
-  test('a key restore warns beforehand of a chain that may be longer, and of a damaged wallet that loses its encryption', async () => {
+  test('a key restore warns if a longer chain may exist, or if keys would end up unencrypted', async () => {
     const network = makeNetwork(1);
     network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
     const more = { walletPassphrase: { env: 'PASSWORD' } };
@@ -404,7 +401,7 @@ describe('restoring a wallet’s keys', () => {
     ['mine', [{}], false],
     ['send', [], false],
   ])(
-    'a key restore with the permission %s and the peers %j pauses mining: %s',
+    'a key restore with permission %s and peers %j leaves mining paused: %s',
     async (type, getpeerinfo, miningpaused) => {
       const network = makeNetwork(1);
       network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));
@@ -415,7 +412,7 @@ describe('restoring a wallet’s keys', () => {
     },
   );
 
-  test('a key restore imports nothing into another chain, or from a damaged document', async () => {
+  test('a key restore imports nothing into another chain, or from a damaged backup', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
     await using stranger = await startNode({ chain: makeNetwork(0).chain, password });
@@ -466,7 +463,7 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
     expect(parseKeysReading(stored[0] ?? Buffer.of())).toEqual(captured.reading);
   });
 
-  test('keys backed up after a copy of wallet.dat include those of addresses that the node does not list', async () => {
+  test('a key backup includes addresses that are in wallet.dat but that the node does not list', async () => {
     await using node = await startOwner({ chain, keys });
     const [, ...rest] = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
     await using other = await startOwner({ chain, keys }, { fixed: { listaddresses: rest } });
@@ -475,7 +472,7 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
   });
 
-  test('a key backup that lacks a key of wallet.dat is refused, and names it', async () => {
+  test('a key backup fails if it lacks a key that is in wallet.dat, and names the address', async () => {
     await using node = await startOwner({ chain, keys: keys.slice(1) });
     const stored: Buffer[] = [];
     const capturing = captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);

@@ -195,7 +195,7 @@ describe('a lost MultiChain node', () => {
     await rm(join(cwd, 'keys.json'));
   });
 
-  test('the node’s own wallet copies can also be extracted', async () => {
+  test('a backed-up wallet.dat or wallet dump can be extracted to a file', async () => {
     for (const [component, end] of [
       ['wallet-dump', '\n# End of dump\n'],
       ['wallet-file', own.at(-1)?.text ?? ''],

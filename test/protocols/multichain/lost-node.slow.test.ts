@@ -82,7 +82,7 @@ const holdings = (node: MockMultiChainNode) => ({
   balances: node.answer('getmultibalances', '*', '*', 0, true, true),
 });
 
-test('a lost node with 1,000 addresses is restored, though the restore is killed halfway', async () => {
+test('a lost MultiChain node with 1,000 addresses is restored, though the restore is killed halfway', async () => {
   const master = await startNode({ chain, password });
   for (const [n, key] of keys.entries())
     master.put({ address: key.address, key, label: ['', 'payroll', 'fees'][n % 3] ?? '' });

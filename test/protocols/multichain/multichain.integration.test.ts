@@ -34,7 +34,7 @@ test.each([
   ['whose password is on this machine', { auth: node.auth }, 'ARN'],
   ['without TLS at a public address', { rpc: 'http://node.example.com:6446' }, 'https'],
   ['whose wallet is captured from its disk too', { walletFolder: '/dev/shm' }, 'wallet-file and wallet-dump'],
-])('both a config with `aws` and a stack refuse a node %s', (_, changes, result) => {
+])('config validation and the CDK stack both refuse a MultiChain node %s on AWS', (_, changes, result) => {
   const config = configOf({ ...deployable, ...changes });
   expect(() => buildBackupProps(Config.parse(config))).toThrow(
     expect.objectContaining({ name: 'NotOnAws', message: expect.stringContaining(result) }),
@@ -44,7 +44,7 @@ test.each([
   ]);
 });
 
-test('a Lambda fetches the keys over TLS or a private network, and its input has no secret', () => {
+test('a Lambda fetches MultiChain keys over TLS or a private network, with no secret in its input', () => {
   const sources = (changes: object) =>
     getCaptureSources(Config.parse({ ...configOf({ ...deployable, ...changes }), aws: onAws }))['master'];
   const source = { settings: { blockchain: 'chain-1', user: 'multichainrpc' }, secrets: { password: ARN } };

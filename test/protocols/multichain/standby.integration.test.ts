@@ -20,7 +20,7 @@ test.each([
   ['https://standby.example.com', false],
   ['http://standby.example.com:6450', true],
   ['http://10.0.0.7:6450', true],
-])('whether keys would travel unencrypted to %s: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
+])('sending wallet keys to %s counts as unencrypted: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
 
 describe('a standby with the keys of its master', () => {
   let cwd = '';
@@ -63,7 +63,7 @@ nodes:
       ismine ? [address] : [],
     );
 
-  test('a standby gets the new keys at each sync, and then has all of them, with the same balances', async () => {
+  test('each sync copies new wallet keys to the MultiChain standby, which then shows the same balances', async () => {
     standby.answer('pause', 'mining');
     expect(await sync()).toMatchObject({ ok: true, code: 'IN_SYNC', addresses: 14, copied: { keys: 12, others: 2 } });
     expect(ownedBy(standby)).toEqual(expect.arrayContaining(ownedBy(master)));
@@ -98,7 +98,7 @@ nodes:
     expect(standby.answer('validateaddress', shared)).toMatchObject({ script: 'multisig' });
   });
 
-  test('a standby gets nothing while it could send too, or if it belongs to another blockchain', async () => {
+  test('a standby gets no keys while it could send transactions too, or runs another blockchain', async () => {
     expect(await sync()).toMatchObject({ code: 'STANDBY_ACTIVE' });
     // Success, and no pause.
     standby.answer('pause', 'incoming,foo');
@@ -116,7 +116,7 @@ nodes:
   test.each([
     ['is behind, at block 39', { height: 39 }],
     ['is on another branch, at block 45', { height: 45, hashAt: () => 'ab'.repeat(32) }],
-  ])('a standby that %s gets no key, and fails `doctor`', async (how, view) => {
+  ])('a MultiChain standby that %s gets no keys, and fails `doctor`', async (how, view) => {
     await using late = await startNode({ chain: { ...network.chain, ...view }, password });
     late.answer('pause', 'mining');
     await config(`, standby: { rpc: '${late.origin}', ${auth} }`);
@@ -132,7 +132,7 @@ nodes:
     expect(late.wallet.size).toBe(0);
   });
 
-  test('a standby gets the subscriptions, and is not in sync while it cannot have one', async () => {
+  test('a standby gets the primary’s stream subscriptions, and is out of sync while one is missing', async () => {
     const streams = network.chain.streams.slice(0, 2);
     await using late = await startNode({ chain: { ...network.chain, streams }, password });
     late.answer('pause', 'mining');
@@ -144,7 +144,7 @@ nodes:
     expect(await sync()).toMatchObject({ code: 'IN_SYNC', copied: { subscriptions: 1 } });
   });
 
-  test('a standby gets the keys of an encrypted wallet with a warning', async () => {
+  test('copying an encrypted wallet’s keys to a standby gives a warning', async () => {
     await master[Symbol.asyncDispose]();
     master = await startOwner(network, { password, passphrase: password });
     standby.answer('pause', 'mining');
@@ -171,7 +171,7 @@ nodes:
     expect((await cli('doctor')).stdout).toMatch(/^fail .* master is the only miner, and its mining is paused/m);
   });
 
-  test('a standby that has taken over is not asked to pause', async () => {
+  test('a MultiChain standby that has taken over is not asked to pause mining', async () => {
     master.answer('pause', 'mining');
     expect(await sync()).toMatchObject({ error: { remedy: expect.stringMatching(/^Do not pause the standby yet/) } });
     await config(`, standby: { rpc: '${master.origin}', ${auth} }`);

@@ -53,7 +53,7 @@ async function makeData(): Promise<string> {
 }
 
 describeWithRecordings('the data folder of a real replica', () => {
-  test('a real replica’s data folder is restored byte for byte', async () => {
+  test('a real MultiChain data folder is restored byte for byte', async () => {
     execFileSync('tar', ['-xJf', getRecordingPath('multichain/files/stopped-replica-m3.tar.xz'), '-C', folder]);
     const archive = await archiveOf(join(folder, 'ledger1'));
     expect(reader?.(archive)).toMatchObject({
@@ -71,7 +71,7 @@ describeWithRecordings('the data folder of a real replica', () => {
   });
 });
 
-test('a backup that lacks keys of the copied wallet fails verification', () => {
+test('a MultiChain backup fails verification if its wallet.dat has keys that the key export lacks', () => {
   const judged = (inState: number, captured: number) => {
     const counter = (value: number) => ({
       name: 'private-keys',
@@ -114,19 +114,19 @@ async function digests(root: string): Promise<Map<string, string>> {
 }
 
 describe('a stored data folder', () => {
-  test('a stored data folder reads the same at once and as a stream', async () => {
+  test('a backed-up data folder reads the same from a buffer and from a stream', async () => {
     const archive = await archiveOf(await makeData());
     expect(await reader?.stream?.(inHalves(archive))).toEqual(reader?.(archive));
     expect(reader?.(archive)).toMatchObject({ status: 'known' });
   });
 
-  test('a truncated data folder archive is reported as unknown', async () => {
+  test('a truncated archive of a MultiChain data folder does not verify', async () => {
     const archive = (await archiveOf(await makeData())).subarray(0, -1000);
     expect(reader?.(archive)).toMatchObject({ status: 'unknown' });
     expect(await reader?.stream?.(inHalves(archive))).toMatchObject({ status: 'unknown' });
   });
 
-  test.each([...REQUIRED_ENTRIES])('a data folder without %s is refused', async (name) => {
+  test.each([...REQUIRED_ENTRIES])('a MultiChain data folder without %s is not backed up', async (name) => {
     const data = await makeData();
     await rm(join(data, name), { recursive: true });
     await expect(splitDataFolderIntoTarChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
@@ -150,7 +150,7 @@ describe('a stored data folder', () => {
     expect((await archiveOf(data)).includes('an item')).toBe(true);
   });
 
-  test('a backup of the data folder stores a chunk for each large file, which shows whether it has changed', async () => {
+  test('a data folder backup stores each large file as its own chunk, and detects changes to it', async () => {
     const data = await makeData();
     const path = join(data, 'blocks', 'blk00000.dat');
     await writeFile(path, Buffer.alloc(5 * 2 ** 20));

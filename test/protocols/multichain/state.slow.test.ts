@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(async () => fixture[Symbol.asyncDispose]());
 
 describe('a replica that a backup stops', () => {
-  test('a replica stopped for a backup is restarted, and stored completely, including what it writes on exit', async () => {
+  test('a MultiChain replica is stopped, backed up with what it writes on exit, and restarted', async () => {
     const { cwd, json } = fixture;
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('backup')).toMatchObject({ code: 'SEALED', verdict: 'proven' });
@@ -61,7 +61,7 @@ describe('a replica that a backup stops', () => {
     ['a stop command that does nothing', { stop: 'true', more: 'stopWithin: 1 second' }, 'REPLICA_NOT_STOPPED'],
     ['a stop command that fails', { stop: 'false', more: 'stopWithin: 1 second' }, 'COMMAND_FAILED'],
     ['a gate that does not close', { more: 'gate: { close: "false", open: "true" }' }, 'COMMAND_FAILED'],
-  ])('the replica keeps running after %s', async (_what, commands, code) => {
+  ])('a failed backup leaves the MultiChain replica running after %s', async (_what, commands, code) => {
     await fixture.configure(commands);
     expect(await fixture.json('backup')).toMatchObject({ code });
     expect(await fixture.isRunning()).toBe(true);
@@ -72,7 +72,7 @@ describe('a replica that a backup stops', () => {
   test.each([
     ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
-  ] as const)('a replica is restarted if its stop takes effect %s', async (_when, more, signal, code) => {
+  ] as const)('a replica is restarted even if its stop takes effect %s', async (_when, more, signal, code) => {
     const at = (name: string) => join(fixture.cwd, name);
     const late = `sh -c "touch told; (sleep 13; ${fixture.command('stop')}) >/dev/null 2>&1 &"`;
     await fixture.configure({ stop: late, start: `sh -c "touch begun; ${fixture.command('start')}"`, more });
@@ -93,7 +93,7 @@ describe('a replica that a backup stops', () => {
     await fixture.configure({});
   });
 
-  test('a replica is not started if somebody else has stopped it', async () => {
+  test('a backup does not start a MultiChain replica that somebody else has stopped', async () => {
     execFileSync('sh', ['-c', fixture.command('stop')]);
     await pollUntilDefined(async () => !(await fixture.isRunning()) || undefined, 'the replica ends');
     const unpack = (...more: string[]) =>
@@ -122,7 +122,7 @@ describe('a replica that a backup stops', () => {
 });
 
 describeWithMount('a disk that fills while a replica is copied', () => {
-  test('a disk that fills during the copy leaves no backup, and the replica runs again', async () => {
+  test('a backup that fills the disk stores nothing, and restarts the MultiChain replica', async () => {
     await withSmallDisk(join(fixture.cwd, 'disk'), '24m', async () => {
       await fixture.configure({ vault: './disk/vault' });
       expect(await fixture.json('backup')).toMatchObject({ code: 'VAULT_UNAVAILABLE' });
@@ -151,7 +151,7 @@ describe('a backup that is killed', () => {
     ['when the node has ended', async () => !(await fixture.isRunning()), 'doctor'],
     ['while it copies', isCopying, 'serve --once'],
     ['while the node starts', () => existsSync(at('starting')), 'backup'],
-  ])('a backup killed %s leaves a replica that the next command starts', async (_when, isThere, next) => {
+  ])('after a backup is killed %s, the next command restarts the stopped replica', async (_when, isThere, next) => {
     const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
     await fixture.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
     // Without earlier backups there is something to copy.

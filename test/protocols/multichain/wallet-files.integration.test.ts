@@ -22,7 +22,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
   test.each([
     [WALLET_FILE_CONTENT, 'backupwallet.wallet.dat', 'wallet-file'],
     [WALLET_DUMP_CONTENT, 'dumpwallet.txt', 'wallet-dump'],
-  ])('a wallet export is recognized as %s, and is unknown if truncated anywhere', async (content, name, role) => {
+  ])('a wallet export is recognized as %s, unless it is truncated', async (content, name, role) => {
     const bytes = await readFile(getRecordingPath(`multichain/files/${name}`));
     expect(read(content, bytes)).toMatchObject({ status: 'known', role });
     for (const length of [0, 30, 600, bytes.length >> 1, bytes.length - 1]) {
@@ -30,7 +30,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
     }
   });
 
-  test('a wallet export is unknown if the node ran out of disk space while writing it', async () => {
+  test('a wallet export does not verify if the node’s disk filled up while writing it', async () => {
     const bytes = await readFile(getRecordingPath('multichain/files/dumpwallet-truncated.txt'));
     expect(read(WALLET_DUMP_CONTENT, bytes)).toMatchObject({ status: 'unknown' });
   });

@@ -62,7 +62,7 @@ nodes:
     await rm(folder, { recursive: true });
   });
 
-  test('a CometBFT backup records the volume claim that restores it', async () => {
+  test('a CometBFT backup records the PersistentVolumeClaim needed to restore it', async () => {
     await config('cometbft-data');
     const before = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });

@@ -42,7 +42,7 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
   };
 }
 
-test('a super validator’s identities are stored byte for byte, and the receipt names their owner but no key', async () => {
+test('a super validator’s identities are stored byte for byte, with no key in the backup’s metadata', async () => {
   const answer = buildSvIdentities();
   const asked: unknown[] = [];
   await using server = await serve((request, response) => {
@@ -81,7 +81,7 @@ test.each([
   [200, { identities: { ...identities, participant: { id: SENTINEL } } }, 'NotSvIdentities', 'violation'],
   [200, buildSvIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
 ])(
-  'the HTTP status %i with %.40j is reported as %s, and the response is not printed',
+  'HTTP %i with %.40j from the identities endpoint is reported as %s, without the body',
   async (status, body, name, kind) => {
     await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
     const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };

@@ -65,7 +65,7 @@ describe('fetchIdentities', () => {
     }
   });
 
-  test('the identities’ fingerprint depends only on id and keys, not on snapshot, version or order', async () => {
+  test('the fingerprint of a node’s identities depends only on its id and keys', async () => {
     const dump = buildIdentitiesDump();
     const { fingerprint } = await factsOf(dump);
     const again = {
@@ -158,7 +158,7 @@ describe('fetchIdentities', () => {
     ],
     ['40 MB', (_, response) => void response.end(Buffer.alloc(40_000_000)), 'BodyTooLarge', 'violation'],
   ] satisfies [string, RequestListener, string, string][])(
-    '%s from the identities endpoint is a named error that does not print the response',
+    '%s from the identities endpoint gives a specific error, without printing the response',
     async (_, handler, name, kind) => {
       expect(await outcomeOf(handler)).toMatchObject({ name, kind });
     },
@@ -196,7 +196,7 @@ describe('captureIdentities', () => {
     plain: { size: 4, sha256: sha256(Buffer.from('plain')) },
   };
 
-  test('captureIdentities stores the bytes once, discards them, and returns only what a receipt may contain', async () => {
+  test('captureIdentities stores a node’s keys once, wipes them from memory, and returns no secret', async () => {
     const dump = buildKmsDump();
     await using server = await serve(answering(dump));
     const given: Uint8Array[] = [];
@@ -234,7 +234,7 @@ describe('captureIdentities', () => {
     });
   });
 
-  test('unavailable identities are left to the caller, so that the databases are still backed up', async () => {
+  test('a validator’s databases are still backed up if it refuses to export its identities', async () => {
     await using server = await serve(answering({ error: 'secret key downloads are disabled' }, 400));
     const store = () => Promise.reject(new Error('stored'));
     const instead = { startedAt: clock().toISOString(), notes: { absent: 'missing' } } as unknown as Captured;
@@ -249,7 +249,7 @@ describe('captureIdentities', () => {
       expect(messages[1]).toContain(setting);
   });
 
-  test('an abort is not reported as missing identities', async () => {
+  test('an aborted download of a node’s identities is not reported as missing identities', async () => {
     await using server = await serve((_, response) => void response.write('{"id":'));
     const given = AbortSignal.abort(new Error('given up'));
     const without = () => Promise.reject(new Error('went on without'));
@@ -257,7 +257,7 @@ describe('captureIdentities', () => {
     await expect(capture).rejects.toThrow('given up');
   });
 
-  test('captureIdentities discards the bytes when they cannot be stored', async () => {
+  test('captureIdentities wipes a node’s keys from memory even if storing them fails', async () => {
     await using server = await serve(answering(buildIdentitiesDump()));
     let given: Uint8Array = Buffer.alloc(0);
     const store = (bytes: Uint8Array) => {

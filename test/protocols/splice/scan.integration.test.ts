@@ -97,7 +97,7 @@ describe('describeSynchronizerChange', () => {
     expect(describeSynchronizerChange(set('2'), now)).toBeUndefined();
   });
 
-  test('a change to a different network is reported', () => {
+  test('a validator’s move to a different Splice network is reported', () => {
     expect(describeSynchronizerChange(set('2', 'other::1220cd'), now)).toContain('another network');
   });
 

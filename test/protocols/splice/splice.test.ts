@@ -39,14 +39,14 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
   });
 
 describe('a Splice validator’s backup', () => {
-  test('an app that is one offset ahead of its participant is a violation, with both numbers', () => {
+  test('an app dump one offset ahead of its participant fails verification, showing both offsets', () => {
     const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
     const text = 'validator-app (ingested-offset 66) is 1 ahead of participant (ledger-end 65)';
     expect(verdict).toHaveProperty('violations.0', expect.stringContaining(text));
   });
 
-  test('identities of another participant are a violation, and both are named', () => {
+  test('a backup with another participant’s identities fails verification, naming both participants', () => {
     const verdict = judged(
       buildAppFacts(['4', formatStoreOffset(1n)]),
       buildLedgerFacts('1'),
@@ -58,7 +58,7 @@ describe('a Splice validator’s backup', () => {
     );
   });
 
-  test('a validator’s backup verifies exactly when no offset of the newest migration is past the ledger end', () => {
+  test('a validator’s backup verifies only if no current app offset is past the participant’s ledger end', () => {
     const offset = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
     const stores = fc.array(fc.tuple(fc.nat(2), offset), { minLength: 1, maxLength: 6 });
     fc.assert(
@@ -84,7 +84,7 @@ describe('a validator’s app', () => {
   const readWith = (...offsets: readonly (readonly [string, string | null])[]) =>
     splice.positions.read('validator-app', buildAppFacts(...offsets));
 
-  test('the position of a validator without data is unknown', () => {
+  test('a Splice validator without data has an unknown ledger offset', () => {
     const nothing = { status: 'unknown', reason: expect.stringContaining('has no data yet') };
     expect(readWith()).toMatchObject(nothing);
     expect(readWith(['4', null])).toMatchObject(nothing);
@@ -92,7 +92,7 @@ describe('a validator’s app', () => {
   });
 
   test.each(['42', `0x${'0'.repeat(16)}`, formatStoreOffset(10n).toUpperCase(), `${formatStoreOffset(1n)}0`, ''])(
-    'the position of a validator that writes an offset as %j is unknown',
+    'a Splice validator’s ledger offset is unknown if it is stored as %j',
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 

@@ -20,7 +20,7 @@ describe('a database that the config calls Tessera’s', () => {
     });
   });
 
-  test('a Tessera database without payloads is uncertain, since it may be another Tessera’s', () => {
+  test('a Tessera database without private transactions is unverified, since it may be the wrong one', () => {
     for (const answer of [buildRows(), buildRows({ timestamp: null })]) {
       expect(read({ encrypted_transaction: answer })).toMatchObject({
         status: 'unknown',

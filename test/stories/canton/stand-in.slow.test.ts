@@ -110,7 +110,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await rm(folder, { recursive: true });
   });
 
-  test('a network is restored on a new machine from the vault and its keys, though the newest backups are inconsistent', async () => {
+  test('a Canton network is restored on a new machine, though its newest backups are inconsistent', async () => {
     await runAndExpectNoForks();
     await backUp('bank', 'sync');
     await runAndExpectNoForks();
@@ -147,7 +147,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await backUp('bank', 'sync');
   });
 
-  test('the runbook restores a network after the sequencer’s server is lost, and leaves its readers running', async () => {
+  test('the runbook restores a lost sequencer while its participant and mediator keep running', async () => {
     await wipeServer('sequencer');
     await runOk('ledgerhold restore plan --lost sync/sequencer --identity identity.txt --out night');
     const runbook = await readFile(join(folder, 'night/runbook.md'), 'utf8');
@@ -170,7 +170,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await runOk('ledgerhold verify --all');
   });
 
-  test('an app is not restored if its participant has pruned past it, or it belongs to another one', async () => {
+  test('an app is not restored if its participant has pruned past it, or is the wrong participant', async () => {
     await runAndExpectNoForks();
     await runSql(
       'participant',
@@ -204,7 +204,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     );
   });
 
-  test('a network is reported as forked if its restored sequencer has passed a member that was not rolled back', async () => {
+  test('a fork is reported if a restored sequencer overtakes a participant that was not rolled back', async () => {
     await wipeServer('sequencer');
     await runSql('sequencer', 'postgres', 'CREATE ROLE canton LOGIN CREATEDB');
     await runSql('mediator', 'postgres', 'ALTER ROLE canton CREATEDB');

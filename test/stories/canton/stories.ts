@@ -133,13 +133,13 @@ export function defineStories(openDriver: OpenDriver): void {
 
   const story = (title: string, play: () => Promise<void>) => test(title, play, TIME_LIMIT_MS);
 
-  story('one round of `serve` on a busy network gives backups that fit together', async () => {
+  story('`serve --once` on a busy Canton network makes mutually consistent backups', async () => {
     const log = await underLoad(runOk('ledgerhold serve --once'));
     expect(log).not.toMatch(/sync: backup of mediator started.*participant ended/s);
     await runOk('ledgerhold restore plan --lost sync --lost bank --lost shop --out network');
   });
 
-  story('an encryption key that was announced without a backup is found, backed up, and comes back', async () => {
+  story('a participant’s new encryption key triggers an extra backup, from which it is restored', async () => {
     const key = await canton.generateKey();
     await canton.addKey(key);
     expect(await run(['status', '--check'])).toMatchObject({ exit: 1, stdout: expect.stringContaining(key) });
@@ -149,7 +149,7 @@ export function defineStories(openDriver: OpenDriver): void {
     await loseAndRestoreBank({});
   });
 
-  story('a DAR that was used after the backup is uploaded before the participant connects', async () => {
+  story('a restore re-uploads a DAR added after the backup before the participant connects', async () => {
     await canton.uploadDar({ vets: true });
     await canton.useDar();
     await canton.ping();
@@ -159,7 +159,7 @@ export function defineStories(openDriver: OpenDriver): void {
     expect(await underLoad(runOk(wait, '--tolerance', '1 second'))).toMatch(/done: .*done: /s);
   });
 
-  story('a participant that is restored from a rotation’s backup can change its keys again', async () => {
+  story('a participant restored from a backup taken before a key rotation can repeat the rotation', async () => {
     const [old = '', current = ''] = await listAnnouncedKeys();
     const key = await canton.generateKey();
     const steps = await runOk(`ledgerhold rotation begin --node bank --key ${key}`);

@@ -212,17 +212,17 @@ const RAFT: NetworkSpec = { consensus: 'raft' };
 
 export const STORIES: readonly Story[] = [
   {
-    name: 'a lost QBFT network keeps the blocks of a survivor that is ahead',
+    name: 'a QBFT restore keeps the blocks of a surviving node that is ahead of the backup',
     spec: QBFT,
     play: loseNetworkWithSurvivor('stop'),
   },
   {
-    name: 'a lost QBFT network keeps the blocks that a crashed survivor does not show',
+    name: 'a QBFT restore keeps blocks that a crashed node has on disk but does not report',
     spec: QBFT,
     play: loseNetworkWithSurvivor('crash'),
   },
   {
-    name: 'a lost QBFT network keeps the blocks that a crashed survivor drops when it meets a restored node',
+    name: 'a QBFT restore keeps blocks that a crashed node would drop on connecting to a restored node',
     spec: QBFT,
     play: loseNetworkWithRestartedSurvivor,
   },
@@ -230,39 +230,39 @@ export const STORIES: readonly Story[] = [
   { name: 'a frozen monitor fails the backup by name', spec: QBFT, play: freezeNode(0) },
   { name: 'a restored QBFT validator joins its running network', spec: QBFT, play: loseOneNode },
   {
-    name: 'restored legacy IBFT validators keep the rules of an untouched node',
+    name: 'restored legacy IBFT validators use the same chain config as a node that was never lost',
     spec: { consensus: 'ibft', validators: [0, 1] },
     play: loseIbftValidators,
   },
   { name: 'a Raft cluster drills, and comes back from the vault alone', spec: RAFT, play: loseNetwork },
   {
-    name: 'a lost Raft cluster keeps the blocks of a survivor that is ahead',
+    name: 'a Raft restore keeps the blocks of a surviving node that is ahead of the backup',
     spec: RAFT,
     play: loseNetworkWithSurvivor('stop'),
   },
   {
-    name: 'a lost Raft cluster keeps the blocks that a crashed survivor does not show',
+    name: 'a Raft restore keeps blocks that a crashed node has on disk but does not report',
     spec: RAFT,
     play: loseNetworkWithSurvivor('crash'),
   },
   { name: 'a restored Raft node joins its running cluster', spec: RAFT, play: loseOneNode },
   {
-    name: 'a chain whose validators a contract names passes a restore test, and is restored',
+    name: 'a chain with contract-managed validators passes a restore test, and is restored',
     spec: { ...QBFT, validators: [0, 1], contract: 'genesis' },
     play: changeValidators(true),
   },
   {
-    name: 'a chain whose validators a contract names from a transition on passes a restore test, and is restored',
+    name: 'a chain that switched to contract-managed validators passes a restore test, and is restored',
     spec: { ...QBFT, validators: [0, 1], contract: 'transition' },
     play: changeValidators(true),
   },
   {
-    name: 'a chain whose validators a transition sets passes a restore test, and is restored',
+    name: 'a chain with validators set by a genesis transition passes a restore test, and is restored',
     spec: { ...QBFT, validators: [0, 1], laterValidators: [0, 2] },
     play: changeValidators(false),
   },
   {
-    name: 'replaced final blocks raise the alarm, and the earlier branch restores',
+    name: 'a reorg of finalized blocks raises an alarm, and the earlier branch can be restored',
     spec: QBFT,
     play: replaceFinalBlocks,
   },

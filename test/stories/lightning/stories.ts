@@ -110,7 +110,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       return installNode();
     });
 
-    test('after a power cut, the node does not run on the state before its last commit, and `check` repairs it', async () => {
+    test('after a power cut, a Lightning node refuses a stale database, and `check` repairs it', async () => {
       expect(await pay(old)).toBe(true);
       await network.cutPower(old);
       await expect(start('old')).rejects.toThrow('ledgerhold lightning check');
@@ -118,7 +118,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('old', 2);
     });
 
-    test('a node that buffered changes starts only with its replica and its spool, and then has its last state', async () => {
+    test('a Lightning node with unreplicated changes needs its replica and buffer disk to start', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await operator.killReplica();
@@ -138,7 +138,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
   describe('after a loss', () => {
     beforeEach(installNode);
 
-    test('`check` restores an empty or damaged database, and keeps the damaged file', async () => {
+    test('`check` restores an empty or damaged Lightning database, and keeps the damaged file', async () => {
       const file = join(getFolder('old'), 'lightningd.sqlite3');
       for (const damage of DAMAGES) {
         await old.stop();
@@ -154,7 +154,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['runs on', 'is restarted'])(
-      'no change is acknowledged while the vault’s share is unmounted and the replica %s',
+      'no Lightning write is acknowledged while the backup share is unmounted and the replica %s',
       async (replica) => {
         const nas = operator.dir('nas');
         const share = operator.dir('share');
@@ -181,7 +181,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a node moved without its spool does not create one on its database’s disk', async () => {
+    test('a Lightning node moved without its buffer disk never buffers changes on its database’s disk', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await old.stop();
@@ -203,7 +203,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await paid;
     });
 
-    test('a restore accepts only the spool that the node used last', async () => {
+    test('a Lightning restore accepts only the buffer disk that the node used last', async () => {
       using first = new OtherDisk();
       using second = new OtherDisk();
       await addSpool(first);
@@ -220,7 +220,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('new', 2);
     });
 
-    test('a crashed node is restored over a reinstall and backed up again, and the old one is locked out', async () => {
+    test('a crashed Lightning node is restored over a reinstall, and the old node is locked out', async () => {
       await old.kill();
       await operator.setUp('new');
       writeFileSync(join(operator.dir('new'), 'regtest/hsm_secret'), randomBytes(32));
@@ -250,7 +250,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(restored.stdout).not.toContain('cannot know');
     });
 
-    test('after the plugin was killed, the restore warns that it cannot be sure, and its steps lose no channel', async () => {
+    test('if the Lightning plugin was killed, a restore warns of missed changes and loses no channel', async () => {
       await payWhileStopping('killed plugin');
       const restored = await restoreOnNewMachine();
       await network.peer.stop();
@@ -269,7 +269,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['check', 'lightningd'])(
-      'once %s reveals a change that a killed plugin missed, the funds are recovered without using the old state',
+      'if %s finds that the Lightning backup missed a change, funds are recovered without the stale state',
       async (witness) => {
         await payWhileStopping('killed plugin');
         if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });
@@ -285,7 +285,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a replica rolled back under an idle node raises an alarm, and is restorable again after a snapshot', async () => {
+    test('a rolled-back Lightning replica raises an alarm, and a new snapshot makes it restorable again', async () => {
       const setBack = await operator.copyReplica();
       expect(await pay(old)).toBe(true);
       await setBack();
@@ -302,7 +302,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(await (await start('new')).hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
     });
 
-    test('another node with the same name overwrites nothing, and the first one restarts unattended', async () => {
+    test('a second Lightning node with the same name cannot overwrite the first one’s backup', async () => {
       await old.stop();
       await operator.setUp('other');
       const other = await start('other');

@@ -47,7 +47,7 @@ async function encryptWallet(lab: Lab, machine: Machine): Promise<void> {
 }
 
 const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
-  'a standby that is set up as printed follows the chain, sends nothing, and takes over alone': async (lab) => {
+  'a MultiChain standby stays in sync without sending transactions, and can take over': async (lab) => {
     const master = await lab.startMaster(0.3, '-autocombinemaxinputs=0');
     const standby = await lab.join(master);
     await lab.configure(master, { standby: await lab.describe(standby) });
@@ -83,7 +83,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     expect(await lab.backUp()).toMatchObject(SEALED);
   },
 
-  'a standby that takes no blocks gets no key, and is in sync after the printed remedy': async (lab) => {
+  'a standby that has paused incoming blocks gets no keys until the operator resumes it': async (lab) => {
     const master = await lab.startMaster();
     const standby = await lab.join(master);
     await lab.call(standby, 'pause', 'incoming,mining');
@@ -102,7 +102,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(master, standby);
   },
 
-  'a node that lacks the block of the backup gets no key until it has met the survivor': async (lab) => {
+  'a node that is behind the backup gets no keys until it syncs with a surviving peer': async (lab) => {
     const { replica, witness } = await loseMaster(lab, 'before the backup');
     await lab.start(replica);
     await lab.configure(replica);
@@ -115,9 +115,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     expect(await lab.backUp()).toMatchObject(SEALED);
   },
 
-  'a node that has the block of the backup and no peer does not mine; the old master is named when it returns': async (
-    lab,
-  ) => {
+  'a restored MultiChain node without peers does not mine, and a returning old master is reported': async (lab) => {
     const { master, replica, witness } = await loseMaster(lab, 'after the backup');
     await lab.start(replica);
     await lab.configure(replica);
@@ -138,7 +136,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     expect(await lab.backUp()).toMatchObject({ ...SEALED, warnings: expect.arrayContaining([twin]) });
   },
 
-  'the old wallet.dat in a node that is behind mines nothing, by the printed steps': async (lab) => {
+  'the printed steps for restoring wallet.dat keep a lagging node from mining': async (lab) => {
     const { replica, witness } = await loseMaster(lab, 'before the backup');
     const wallet = join(locateFolder(replica), 'wallet.dat');
     await rename(wallet, `${wallet}.own`);
@@ -154,7 +152,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(replica, witness);
   },
 
-  'no grant that `doctor` advises stops a chain with a high mining diversity': async (lab) => {
+  'the permission grants that `doctor` suggests never stall a chain with high mining-diversity': async (lab) => {
     const master = await lab.startMaster(0.75);
     const standby = await lab.join(master, '-paused=4', '-autocombinemaxinputs=0');
     await lab.configure(master, { standby: await lab.describe(standby) });
@@ -167,7 +165,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(master, standby);
   },
 
-  'an encrypted replica is copied with its passphrase, and follows the chain again': async (lab) => {
+  'a replica with an encrypted wallet is backed up using its passphrase, and syncs again': async (lab) => {
     const master = await lab.startMaster();
     const replica = await lab.join(master);
     await encryptWallet(lab, replica);
@@ -195,7 +193,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(master, replica);
   },
 
-  'a locked master is backed up, stays locked, and its keys come back with a warning': async (lab) => {
+  'a locked wallet is backed up and stays locked, and its restore warns of unencrypted keys': async (lab) => {
     const master = await lab.startMaster();
     const replica = await lab.join(master);
     await lab.pay(master, 45);
@@ -219,7 +217,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(replica);
   },
 
-  'the keys of a damaged wallet are saved, and come back': async (lab) => {
+  'the keys of a damaged MultiChain wallet are backed up and restored': async (lab) => {
     const master = await lab.startMaster();
     const replica = await lab.join(master);
     await lab.pay(master, 45);
@@ -244,7 +242,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.expectNothingLost(replica);
   },
 
-  'off-chain items that only the master has are named before and after the loss': async (lab) => {
+  '`doctor` and restore both warn of off-chain stream items that only the master has': async (lab) => {
     const master = await lab.startMaster();
     await lab.configure(master);
     expect((await lab.ledgerhold('doctor', '--verbose')).stdout).toContain('master has no peer');
@@ -305,5 +303,5 @@ export function defineStories(openDriver: OpenDriver, define: typeof test.concur
     await story(lab);
   };
   for (const [name, story] of Object.entries(STORIES)) define(name, play(story));
-  (hasTools ? define : test.skip)('the only administrator is restored by the example as written', play(followExample));
+  (hasTools ? define : test.skip)('the documented example restores a chain’s only admin node', play(followExample));
 }

@@ -103,7 +103,7 @@ describe('catching up a vault that was rolled back', () => {
     ['forked', [4]],
     ['forked', [4, 5, 6]],
   ] as const)(
-    'a vault that is %s (%j) writes nothing to the second, and catches up with all backups',
+    'a primary vault that is %s (%j) never overwrites the off-site vault, and catches up from it',
     async (state, own) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, own);
@@ -119,7 +119,7 @@ describe('catching up a vault that was rolled back', () => {
   );
 
   test.each([false, true])(
-    'catch-up keeps the backups that restores are reading (the copy has holds: %s)',
+    '`catch-up` keeps backups protected while restores use them (also protected off-site: %s)',
     async (hasHolds) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, [4, 5, 6]);
@@ -139,7 +139,7 @@ describe('catching up a vault that was rolled back', () => {
     },
   );
 
-  test('catch-up keeps its own backup in a separate vault if the copy has one for the same time', async () => {
+  test('`catch-up` sets a local backup aside if the off-site vault has one for the same time', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [3.5, 4]);
     const { fork, own } = await catchUp(vault, second);
@@ -151,7 +151,7 @@ describe('catching up a vault that was rolled back', () => {
     await expectBothSound(vault, second);
   });
 
-  test('catch-up works after backups have expired in both vaults', async () => {
+  test('`catch-up` works after backups have expired in both vaults', async () => {
     const { vault, second } = await createOlderVault();
     await keepLast(second, 1);
     await backUp(vault, [4, 5, 6]);
@@ -167,7 +167,7 @@ describe('catching up a vault that was rolled back', () => {
     ['follows the copy’s', [4], 2, 'toy-1/4'],
     ['has expired', [4, 5], 1, undefined],
     ['stays in the fork', [3.5], 2, undefined],
-  ])('catch-up keeps the record of a restore from its own backup that %s', async (_, own, kept, set) => {
+  ])('`catch-up` keeps the restore history of a local backup that %s', async (_, own, kept, set) => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, own);
     const at = toInstant(day(6));
@@ -207,7 +207,7 @@ describe('catching up a vault that was rolled back', () => {
     }
 
     test.each([false, true])(
-      'catch-up replaces a lost backup’s leftover files in the second vault (expired: %s)',
+      'a lost backup’s leftover files in the off-site vault are replaced (expired: %s)',
       async (isExpired) => {
         const { vault, second } = await createInterruptedCopy({ isExpired });
         await copyMissingVaultObjects(vault, second, { janitor: second });
@@ -216,13 +216,13 @@ describe('catching up a vault that was rolled back', () => {
       },
     );
 
-    test('catch-up reports a lost backup’s leftover files if it may not remove them', async () => {
+    test('a lost backup’s leftover files in the off-site vault are reported if they cannot be deleted', async () => {
       const { vault, second } = await createInterruptedCopy();
       await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'CopyDamaged' });
     });
   });
 
-  test('if the node was rolled back too, the copy’s newest backup is kept as the last before the rollback', async () => {
+  test('if vault and node were both rolled back, the newest off-site backup is protected from deletion', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], { ...healthy, ledger: buildReading('ledger', 'end', 207) });
     await backUp(vault, [5]);
@@ -230,7 +230,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
   });
 
-  test('if the last backup before a rollback has expired in the copy, the copy’s newest is kept instead', async () => {
+  test('if the last backup before a rollback has expired off-site, the newest there is protected', async () => {
     const vault = new MemoryVault();
     const ahead = { ...healthy, ledger: buildReading('ledger', 'end', 207) };
     await backUp(vault, [1], ahead);
@@ -243,7 +243,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 2 }]);
   });
 
-  test('a catch-up that was interrupted at any write can be finished', async () => {
+  test('`catch-up` can be resumed after an interruption at any write', async () => {
     const { vault: forked, second } = await createOlderVault();
     await backUp(forked, [3.5, 4]);
     for (let allowed = 0, isDone = false; !isDone; allowed += 3) {
@@ -260,7 +260,7 @@ describe('catching up a vault that was rolled back', () => {
     }
   });
 
-  test('retention is refused until an interrupted catch-up has finished', async () => {
+  test('retention refuses to run until an interrupted `catch-up` has finished', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const planned = await plan(vault, second);
@@ -270,7 +270,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('catch-up does not return to a history that it has abandoned', async () => {
+  test('`catch-up` refuses to sync from a vault whose history it has already abandoned', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);
@@ -278,13 +278,13 @@ describe('catching up a vault that was rolled back', () => {
     await expect(plan(vault, onOldBranch)).rejects.toMatchObject({ name: 'CopyOnOldBranch' });
   });
 
-  test('catch-up copies nothing that an unknown key has signed', async () => {
+  test('`catch-up` copies nothing that an unknown key has signed', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], healthy, generateKeys());
     await expect(plan(vault, second)).rejects.toThrow('an unknown key');
   });
 
-  test('catch-up finds a changed file in the copy before it changes anything', async () => {
+  test('`catch-up` detects a tampered off-site file before it changes anything', async () => {
     const { vault, second } = await createOlderVault();
     const key = [...second.objects.keys()].findLast((each) => each.endsWith('.bin')) ?? '';
     second.objects.set(key, Buffer.alloc(second.objects.get(key)?.length ?? 0));
@@ -293,7 +293,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('catching up a chain takes the second vault’s runs, and keeps the blocks that only the first has', async () => {
+  test('`catch-up` adopts the off-site chain backups, and sets aside blocks that exist only locally', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

@@ -24,7 +24,7 @@ afterEach(async () => {
   await s3.stop();
 });
 
-test('a diverged bucket stays intact if it forbids deletions, and catches up if it allows them', async () => {
+test('a bucket that diverged from the off-site vault is resynced only if it allows deletions', async () => {
   const keys = generateKeys();
   const at = (prefix: string) => ({ client, bucket: 'bucket', account: OWNER, prefix });
   const vault = createS3Vault(at('first'));

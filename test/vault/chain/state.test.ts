@@ -55,7 +55,7 @@ async function readWithoutSummaries(vault: CountingVault) {
   return readChainState(copy, node);
 }
 
-test('reading a chain’s state and backing it up take about as many requests after ten times as many runs', async () => {
+test('a chain backup needs about as many storage requests after ten times as many runs', async () => {
   const count = async (original: CountingVault, runs: number) => {
     const vault = original.copy();
     return {
@@ -73,7 +73,7 @@ test.each([
   ['a new block', 40, 1, { files: 41, orphaned: 0 }],
   ['no new block', 40, 0, { files: 40, orphaned: 0 }],
   ['a reorganisation', 38, 3, { files: 39, orphaned: 2 }],
-])('after %s, a chain’s summary matches its full history, and the vault verifies', async (_, kept, blocks, totals) => {
+])('after %s, the cached summary of a chain’s backups matches their full history', async (_, kept, blocks, totals) => {
   const vault = small.copy();
   await backUp(vault, kept, blocks);
   const whole = await readWithoutSummaries(vault);
@@ -94,7 +94,7 @@ test.each([
   expect(await readChainState(vault, node)).toEqual(whole);
 });
 
-test('a chain summary that another key has signed is ignored', async () => {
+test('a cached summary of a chain’s backups is ignored if another key signed it', async () => {
   const vault = small.copy();
   const key = findKey(vault, /summary-\w+\.json$/);
   const summary = JSON.parse(Buffer.from(vault.objects.get(key) ?? []).toString());
@@ -116,7 +116,7 @@ test.each<[string, (vault: CountingVault) => unknown, new (...args: never[]) => 
     },
     HistoryDamaged,
   ],
-])('a chain summary does not hide that %s', async (_, spoil, error) => {
+])('a cached summary of a chain’s backups does not hide that %s', async (_, spoil, error) => {
   const vault = small.copy();
   await spoil(vault);
   await expect(readChainState(vault, node)).rejects.toThrow(error);

@@ -48,7 +48,7 @@ async function answer(vault: Vault, now: Date, changes: Partial<CheckedNode> = {
 }
 
 describe('whether a node can be restored', () => {
-  test('possible data loss counts from a backup’s oldest dump', async () => {
+  test('possible data loss is measured from the oldest dump in a backup', async () => {
     const vault = new MemoryVault();
     const hasDump = () => [...vault.objects.keys()].some((key) => key.endsWith('.end.json'));
     const now = () => new Date(hour(0).getTime() + (hasDump() ? 60_000 : 0));
@@ -56,14 +56,14 @@ describe('whether a node can be restored', () => {
     expect(await answer(vault, hour(2))).toMatchObject({ restorable: 'yes', lossSeconds: 2 * HOUR });
   });
 
-  test('a backup older than the ledger’s limit cannot be restored', async () => {
+  test('a backup older than the ledger’s maximum restore age counts as not restorable', async () => {
     const vault = await createVault(0);
     const limit = 24 * toyProtocol.restore.maxAgeDays;
     expect(await answer(vault, hour(limit))).toMatchObject({ restorable: 'yes' });
     expect(await answer(vault, hour(limit + 1))).toMatchObject({ restorable: 'no' });
   });
 
-  test('an unknown restorability result needs attention, even without a finding', () => {
+  test('a node needs attention if it is unknown whether it can be restored', () => {
     const recovery = [{ node: name, restorable: 'unknown' as const, maxLossSeconds: HOUR }];
     expect(toAssessment({ now: hour(0), results: [], skipped: [], recovery }).needsAttention).toBe(true);
   });
@@ -105,7 +105,7 @@ describe('whether a node can be restored', () => {
   });
 });
 
-test('a changed receipt fails verification, even if nothing cites it but the manifest', async () => {
+test('verify detects tampered dump metadata that only the manifest lists', async () => {
   const vault = await createVault(0);
   for (const [key, bytes] of [...vault.objects].filter(([each]) => each.endsWith('.end.json'))) {
     vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('"notes":{}', '"notes":{"a":"b"}')));

@@ -37,7 +37,7 @@ test('a chain backup that finishes during a check is not reported as damage', as
   expect(backups).toMatchObject({ usable: { id: 'one/3' }, rejections: [] });
 });
 
-test('whichever object of a chain is lost or cut, it is called restorable only if a restore accepts it', async () => {
+test('with any file lost or truncated, a chain is reported restorable only if a restore would work', async () => {
   const ports = await buildPorts();
   const { vault } = ports;
   const harmless: string[] = [];

@@ -41,7 +41,7 @@ function checkParticipant(vault: MemoryVault, now: Date, ports: Partial<VaultChe
   return restorableCheck.run(participant, inspector);
 }
 
-test('a fresh backup does not hide that the newest one consistent with its source is too old', async () => {
+test('a participant’s fresh backup fails the status check if no recent sequencer backup matches it', async () => {
   const vault = new MemoryVault();
   await backUp(vault, 'participant', 1);
   await backUp(vault, 'sequencer', 1);

@@ -3,7 +3,7 @@ import { compareLog, getNodeLogs } from '../../../src/vault/members/compare-logs
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-test('a second vault with newer backups is still detected if its newest manifest loses its signature', async () => {
+test('an off-site vault is recognized as newer even if its newest manifest has no signature', async () => {
   const keys = generateKeys();
   const vault = new MemoryVault();
   const copy = new MemoryVault();

@@ -16,7 +16,7 @@ const proven = async (vault: MemoryVault, { keys }: HistoryFixture) => {
   return { status, head: chains[0]?.head?.number };
 };
 
-test('the copy of a chain verifies at every moment while it is being made', async () => {
+test('the off-site copy of a chain backup verifies at every moment during copying', async () => {
   const fixture = await createHistoryFixture(10);
   await fixture.run('one');
   const second = new MemoryVault();
@@ -37,7 +37,7 @@ test('the copy of a chain verifies at every moment while it is being made', asyn
   }
 });
 
-test('a manifest written while the vault is being listed is left to the next copy', async () => {
+test('a backup that finishes during off-site copying is left to the next run', async () => {
   const fixture = await createHistoryFixture(10);
   await fixture.run('one');
   const second = new MemoryVault();

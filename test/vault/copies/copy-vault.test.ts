@@ -76,7 +76,7 @@ describe('a copy of a vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('copying a vault skips files that no manifest cites, such as those of a running backup', async () => {
+  test('copying a vault skips files that no manifest lists, such as those of a running backup', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const steps = createToySteps({ vault: from, keys }, buildToyRun('under-way', { reason: 'manual' }));
@@ -106,7 +106,7 @@ describe('a copy of a vault', () => {
     expect(early.objects).toEqual(from.objects);
   });
 
-  test('copying a vault is not disturbed by retention that works at the same time', async () => {
+  test('copying a vault succeeds while retention deletes backups at the same time', async () => {
     const from = await vaultOf(3);
     const to = new MemoryVault();
     let objects = 0;
@@ -159,7 +159,7 @@ describe('a copy of a vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('copying a vault delegates the copy of large objects, and still reports damage', async () => {
+  test('copying a vault hands large objects to a separate copier, and still reports damage', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const asked: string[] = [];
@@ -193,7 +193,7 @@ describe('a copy of a vault', () => {
 });
 
 describe('damage in the first vault', () => {
-  test('damaged files are reported and not copied, and everything else is copied', async () => {
+  test('copying a vault skips and reports damaged files, and copies everything else', async () => {
     const from = await vaultOf(2);
     const to = new MemoryVault();
     const [flipped = '', , lost = ''] = artifacts(from);
@@ -234,7 +234,7 @@ describe('damage in the first vault', () => {
 });
 
 describe('two vaults', () => {
-  test('two vaults with different histories of a node are never mixed', async () => {
+  test('copying between vaults is refused if they have different backup histories for a node', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
     await runToyBackup({ vault: other, keys: generateKeys() }, 'another-history', { reason: 'manual' });
@@ -243,7 +243,7 @@ describe('two vaults', () => {
     expect(other.objects).toEqual(before);
   });
 
-  test('vaults of different networks are never mixed', async () => {
+  test('copying between vaults of different networks is refused', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
     await runToyBackup({ vault: other, keys }, 'x', {
@@ -256,7 +256,7 @@ describe('two vaults', () => {
     expect(other.objects).toEqual(before);
   });
 
-  test('different bytes under the same key in the two vaults are reported', async () => {
+  test('copying a vault reports a file that has different content in the two vaults', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const [lease = ''] = [...from.objects.keys()].filter((key) => key.startsWith('leases/'));
@@ -265,7 +265,7 @@ describe('two vaults', () => {
   });
 });
 
-test('the second vault’s last complete backup expires only when it has a newer complete one', async () => {
+test('the off-site vault keeps its last complete backup until a newer complete one arrives', async () => {
   const from = await vaultOf(1);
   const to = new MemoryVault();
   await copyMissingVaultObjects(from, to);
@@ -299,7 +299,7 @@ describe('damage in the second vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('a file that was modified in the second vault is found at once, and stops no new backup', async () => {
+  test('a file modified in the off-site vault is reported at once, and new backups are still copied', async () => {
     const { from, to, key, error } = await copyAndFlip();
     const touch = (object: StoredObject) => (object.key === key ? { ...object, modifiedAt: new Date(9e12) } : object);
     const touched: MemoryVault = Object.assign(Object.create(to), {
@@ -355,7 +355,7 @@ describe('the cost of a copy', () => {
     expect(await countRequests(many.from, many.to)).toBe(await countRequests(few.from, few.to));
   });
 
-  test('copying one node costs no more as other nodes grow', async () => {
+  test('copying one node’s backups takes no more requests as other nodes’ backups grow', async () => {
     const { from, to } = await copyWithOneKept(2);
     const alone = await countRequests(from, to, ['toy-1']);
     await runToyBackup({ vault: from, keys }, 'other', { node: NodeName.parse('toy-2') });

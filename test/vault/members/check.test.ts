@@ -29,7 +29,7 @@ function checkFixture() {
 }
 
 describe('destination checks during delivery', () => {
-  test('a new destination is checked, and then not again for a week', async () => {
+  test('a consortium member’s new bucket is checked once, and then not again for a week', async () => {
     const { act, check, later } = checkFixture();
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
     await act('bank-b', { what: 'invite' });
@@ -40,7 +40,7 @@ describe('destination checks during delivery', () => {
     expect(await check()).toEqual(['bank-a']);
   });
 
-  test('a requested check is retried until it runs, in any state, unless the member has left', async () => {
+  test('a requested check of a consortium member’s bucket is retried until it runs or the member leaves', async () => {
     const { act, register, check, away } = checkFixture();
     await register('bank-a');
     expect(await check()).toEqual([]);
@@ -53,7 +53,7 @@ describe('destination checks during delivery', () => {
     expect(await check()).toEqual([]);
   });
 
-  test('an operator-side error for one member is reported at the end, and the others are still checked', async () => {
+  test('an error on our side for one consortium member does not stop checks of the others', async () => {
     const { join, check, unusable, later, vault } = checkFixture();
     await join('bank-a', 'bank-b');
     later(7 * 86_400);
@@ -66,7 +66,7 @@ describe('destination checks during delivery', () => {
     ]);
   });
 
-  test('an unreachable destination counts as a failed delivery, once per retry', async () => {
+  test('a consortium member’s unreachable bucket counts as one failed upload per retry', async () => {
     const { join, act, check, away, later, vault } = checkFixture();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await join('bank-a');
@@ -82,7 +82,7 @@ describe('destination checks during delivery', () => {
   });
 });
 
-test('delivery to a folder resumes when its disk is back, with one notification', async () => {
+test('uploads to a consortium member’s folder resume when its disk is back, with one notification', async () => {
   const { act, registry, vault, storeOf } = checkFixture();
   await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
   const gone = [{ name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' }];

@@ -20,7 +20,7 @@ describe('a fault in one chain, member or registration', () => {
     'chain/consortium/records/slot-2-block-1-1.rlp.json',
     'chain/consortium/slot-2-block-1-1.rlp',
     'chain/consortium/runs/slot-2/1/agreement.json',
-  ])('other chains are still delivered if %s is missing', async (key) => {
+  ])('other chains are still uploaded to consortium members if %s is missing', async (key) => {
     const { vault, history, second, join, run, held, shared, act } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await history.seal(bytes('b'));
@@ -36,7 +36,7 @@ describe('a fault in one chain, member or registration', () => {
     expect((await readMember(vault, 'bank-b'))?.value.state).toBe('active');
   });
 
-  test('damage in the vault is not blamed on the member, and delays no other chain', async () => {
+  test('damage in our vault is not blamed on a consortium member, and delays no other chain', async () => {
     const { history, second, join, run, held, storeOf, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('c'));
@@ -50,7 +50,7 @@ describe('a fault in one chain, member or registration', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');
   });
 
-  test('a damaged receipt is reported, and keeps no other member from being served', async () => {
+  test('one consortium member’s damaged upload log is reported, and the others still get their files', async () => {
     const { vault, history, join, run, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -62,7 +62,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(held('bank-a')).not.toContain('chain/consortium/manifests/00000002.json');
   });
 
-  test('a registry that breaks during delivery is reported, and other members are still served', async () => {
+  test('if one consortium member’s settings break mid-upload, the others still get their files', async () => {
     const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b');
@@ -75,7 +75,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(held('bank-a').length).toBeLessThan(shared().length);
   });
 
-  test('a member whose delivery hangs delays no other member', async () => {
+  test('a hanging upload to one consortium member delays no other member', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));
@@ -95,7 +95,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(held('bank-b')).toEqual(shared());
   });
 
-  test('each member is reported as soon as its delivery ends, even if it could not start', async () => {
+  test('each consortium member’s upload result is reported as soon as it is known', async () => {
     const { vault, history, join, run, storeOf } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));
@@ -115,7 +115,7 @@ describe('a fault in one chain, member or registration', () => {
     expect(arrived.slice(3)).toEqual([['bank-b', 'failed']]);
   });
 
-  test('a delivery result for an old destination does not apply to a newly registered one', async () => {
+  test('the result of an upload to a member’s old bucket does not apply to its new one', async () => {
     const { vault, history, join, run, storeOf, register, act, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -136,7 +136,7 @@ describe('a fault in one chain, member or registration', () => {
     await register('bank-b');
   });
 
-  test('a check does not count for a destination that was registered while it ran', async () => {
+  test('a bucket check is discarded if the consortium member registers another bucket meanwhile', async () => {
     const { vault, register, registry, storeOf, act } = createDeliveryFixture();
     await register('bank-a');
     const before = (await readMember(vault, 'bank-a'))?.value as Member;
@@ -146,7 +146,7 @@ describe('a fault in one chain, member or registration', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('invited');
   });
 
-  test('a delivery that started before a re-registration causes no file to be delivered twice', async () => {
+  test('a consortium member that re-registers during an upload gets no file twice', async () => {
     const { vault, history, join, run, registry, openDestination } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -163,7 +163,7 @@ describe('a fault in one chain, member or registration', () => {
 });
 
 describe('what is delivered', () => {
-  test('private files are not delivered, even if a manifest cites them', async () => {
+  test('private files are never sent to consortium members, even if a manifest lists them', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -185,7 +185,7 @@ describe('what is delivered', () => {
     expect(held('bank-a')).not.toContain(key);
   });
 
-  test('a manifest that does not continue the member’s newest one is not delivered', async () => {
+  test('a manifest is not sent to a consortium member unless it follows the previous one sent', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -199,7 +199,7 @@ describe('what is delivered', () => {
     expect(held('bank-a')).not.toContain('chain/consortium/manifests/00000002.json');
   });
 
-  test('a new signer’s key arrives before what it signed, even if it appeared during the delivery', async () => {
+  test('a consortium member gets a new signing key’s public key before anything signed with it', async () => {
     const signer = createToySigner();
     const { history, join, run, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
@@ -220,7 +220,7 @@ describe('what is delivered', () => {
     );
   });
 
-  test('a file that is read a second time during delivery is verified again', async () => {
+  test('a file that is re-read during an upload to a consortium member is verified again', async () => {
     const { vault, history, join, run, storeOf, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -253,7 +253,7 @@ describe('protection against a tampered vault', () => {
     ],
     ['a public key under the name of another', 'keys/%.pem', generateKeys().publicKey],
     ['an endorsement that is none', 'keys/%.endorsed-by-%.sig', 'secret'],
-  ])('%s is reported and not delivered, nor is what such keys verify', async (_, name, text) => {
+  ])('%s is reported, and stops uploads to consortium members', async (_, name, text) => {
     const { vault, run, storeOf, held } = await fixture();
     const key = name.replaceAll('%', 'a'.repeat(64));
     vault.objects.set(key, Buffer.from(text));
@@ -262,7 +262,7 @@ describe('protection against a tampered vault', () => {
     expect(held('bank-a').filter((each) => each === key || each.startsWith('chain/'))).toEqual([]);
   });
 
-  test('delivery fails if the vault was rolled back to before a manifest that the member already has', async () => {
+  test('uploads fail if the vault was rolled back behind what a consortium member already has', async () => {
     const { vault, history, run } = await fixture();
     const older = new Map(vault.objects);
     await history.seal(Buffer.from('b'));

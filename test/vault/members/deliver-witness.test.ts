@@ -43,7 +43,7 @@ function witnessFixture() {
 }
 
 describe('a member that takes no chain files', () => {
-  test('a manifests-only member gets the whole history except the chain files, and counts as complete', async () => {
+  test('a consortium member that opts out of block files still gets all manifests, and is up to date', async () => {
     const { history, join, run, held, shared, receipts, status, cursor } = witnessFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
@@ -58,7 +58,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('a manifests-only member gets a manifest only after everything else that it cites', async () => {
+  test('a consortium member without block files gets each manifest after the metadata that it lists', async () => {
     const { history, join, run, putsOf, storeOf, vault } = witnessFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a', { chainFiles: false });
@@ -72,7 +72,7 @@ describe('a member that takes no chain files', () => {
     }
   });
 
-  test('a member that opts in to chain files gets those of all manifests, and nothing twice', async () => {
+  test('a consortium member that opts in to block files gets all earlier ones, none twice', async () => {
     const { history, second, join, run, putsOf, take, shared, listed, status, cursor, lacks } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(`a ${n}`), bytes(`b ${n}`));
     await second.seal(bytes('c'));
@@ -95,7 +95,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { objects: 0 } });
   });
 
-  test('a member that opts out of chain files keeps them, and gets only the missed ones on opting in again', async () => {
+  test('a consortium member that opts out of block files and back in gets only those it missed', async () => {
     const { history, join, run, putsOf, take, shared, held, listed } = witnessFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -112,7 +112,7 @@ describe('a member that takes no chain files', () => {
     expect(await listed('bank-a')).toEqual(shared());
   });
 
-  test('switching chain files on or off in the middle of a manifest delivers nothing twice', async () => {
+  test('opting in or out of block files mid-upload sends a consortium member nothing twice', async () => {
     const { history, join, run, putsOf, take, shared, listed, lacks } = witnessFixture();
     await history.seal(...bodies('a', 30));
     await join('bank-a');
@@ -133,7 +133,7 @@ describe('a member that takes no chain files', () => {
     expect([lacks('bank-a'), putsOf('bank-a'), await listed('bank-a')]).toEqual([[], shared(), shared()]);
   });
 
-  test('a member’s progress on the next manifest is kept while earlier files are backfilled', async () => {
+  test('backfilling a consortium member’s old block files keeps the progress on its newest backup', async () => {
     const { history, join, run, putsOf, take, shared, listed, cursor } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(...bodies(`${n}`, 2));
     await join('bank-a', { chainFiles: false });
@@ -147,7 +147,7 @@ describe('a member that takes no chain files', () => {
     expect([putsOf('bank-a'), await listed('bank-a')]).toEqual([shared(), shared()]);
   });
 
-  test('opting in or out of chain files during a delivery takes effect in the same delivery', async () => {
+  test('a consortium member’s opt-in or opt-out of block files applies to the running upload', async () => {
     const { history, join, run, held, storeOf, take, later, shared } = witnessFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -164,7 +164,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 12 - files.length } });
   });
 
-  test('a damaged manifest that one member has started on does not block intact ones for the others', async () => {
+  test('a damaged manifest does not keep other consortium members from getting earlier, intact ones', async () => {
     const { history, vault, join, run, take, act, held } = witnessFixture();
     for (const body of ['a', 'b']) await history.seal(bytes(body));
     await join('bank-a');
@@ -181,7 +181,7 @@ describe('a member that takes no chain files', () => {
     expect(held('bank-b')).toContain('chain/consortium/manifests/00000003.json');
   });
 
-  test('files that a member had opted out of count as a backfill, not as lag', async () => {
+  test('block files that a consortium member had opted out of count as backfill, not as lag', async () => {
     const { history, join, run, take, later, status } = witnessFixture();
     await join('bank-a', { chainFiles: false });
     await history.seal(bytes('a'));
@@ -197,7 +197,7 @@ describe('a member that takes no chain files', () => {
     expect(await alarms()).toEqual({});
   });
 
-  test('a manifests-only member gets no files if the vault’s manifests differ from those that it already has', async () => {
+  test('a consortium member gets no block files if its manifests differ from the vault’s', async () => {
     const { history, join, run, take, held, vault } = witnessFixture();
     for (let n = 0; n < 3; n++) await history.seal(bytes(String(n)));
     await join('bank-a', { chainFiles: false });

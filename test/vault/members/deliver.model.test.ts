@@ -268,7 +268,7 @@ async function runOf(seed: number): Promise<Run> {
 }
 
 describe('delivery to ten members, some of which fail at random', () => {
-  test(`delivery keeps its guarantees in ${seeds.length} seeded runs with random failures`, async () => {
+  test(`uploads to consortium members stay correct in ${seeds.length} seeded runs with random failures`, async () => {
     const began = performance.now();
     for (const seed of seeds) {
       const { model, did } = await runOf(seed);
@@ -281,7 +281,7 @@ describe('delivery to ten members, some of which fail at random', () => {
     console.info(`${seeds.length} runs in ${Math.round(performance.now() - began)} ms: ${JSON.stringify(counts)}`);
   }, 2_400_000);
 
-  test('delivery keeps its guarantees with 500 files', async () => {
+  test('uploads to consortium members stay correct with 500 files', async () => {
     const run = new Run(createSeededRandom(500));
     const { model } = run;
     // One that is slow, and was kept from it before, has hundreds of objects to catch up with.

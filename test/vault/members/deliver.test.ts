@@ -10,7 +10,7 @@ import { VirtualTime } from '../../support/virtual-time.ts';
 const bytes = (text: string) => Buffer.from(text);
 
 describe('delivery to members', () => {
-  test('delivery gives every member the same files, and a second delivery has nothing to do', async () => {
+  test('every consortium member gets the same files, and a second run uploads nothing', async () => {
     const { vault, history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
@@ -21,7 +21,7 @@ describe('delivery to members', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('a manifest is delivered after everything that it cites, and manifests arrive in order', async () => {
+  test('consortium members get manifests in order, each after the files that it lists', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a');
@@ -41,7 +41,7 @@ describe('delivery to members', () => {
     }
   });
 
-  test('delivery sends the files of several manifests at once, and the manifests still in order', async () => {
+  test('files of several backups upload to a consortium member in parallel, with manifests in order', async () => {
     const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -65,7 +65,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a manifest is delivered once all its files have arrived, without waiting for later ones', async () => {
+  test('a consortium member gets each manifest as soon as that backup’s files have arrived', async () => {
     const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -80,7 +80,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('10,000 files with a manifest each are delivered within an hour, at 0.5 s per copy and 0.05 s per other call', async () => {
+  test('10,000 one-file backups reach a consortium member within an hour at realistic latencies', async () => {
     const { history, join, storeOf, vault, registry } = createDeliveryFixture();
     for (let n = 0; n < 100; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -107,7 +107,7 @@ describe('delivery to members', () => {
     expect(time.now() * 100).toBeLessThan(3_600_000 / 2);
   });
 
-  test('a paused member gets nothing, keeps its files, and catches up after the pause', async () => {
+  test('a paused consortium member gets no uploads, keeps its files, and catches up afterwards', async () => {
     const { history, register, act, run, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await register('bank-a');
@@ -126,7 +126,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test.each(['away', 'hangs'] as const)('a member that %s delays no other', async (fault) => {
+  test.each(['away', 'hangs'] as const)('a member’s faulty bucket (%s) delays no other uploads', async (fault) => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 10; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b', 'bank-c');
@@ -144,7 +144,7 @@ describe('delivery to members', () => {
     expect(held('bank-b')).toEqual(shared());
   });
 
-  test('a failing member is retried with growing delays, and recovers by itself', async () => {
+  test('failed uploads to a consortium member are retried with growing delays until they succeed', async () => {
     const { history, join, run, storeOf, later, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -162,7 +162,7 @@ describe('delivery to members', () => {
     expect((await readMember(vault, 'bank-a'))?.value).toMatchObject({ state: 'active', fault: null, retry: null });
   });
 
-  test('a failed member is retried at once on request, and a suspended one is not', async () => {
+  test('a failed upload to a consortium member is retried on request, unless the member is suspended', async () => {
     const { history, join, run, act, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -177,7 +177,7 @@ describe('delivery to members', () => {
     });
   });
 
-  test('a member that denies access is suspended until an operator checks it', async () => {
+  test('a consortium member whose bucket denies access is suspended until an operator checks it', async () => {
     const { history, join, run, storeOf, later, vault, registry } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -196,7 +196,7 @@ describe('delivery to members', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
   });
 
-  test('an existing object with other bytes is never overwritten, and suspends the member as TAMPERED', async () => {
+  test('a differing file in a consortium member’s bucket suspends uploads, and is not overwritten', async () => {
     const { history, join, run, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -207,7 +207,7 @@ describe('delivery to members', () => {
     expect([...storeOf('bank-a').objects.keys()].filter((each) => each.includes('manifests/'))).toEqual([]);
   });
 
-  test('bytes that differ from the manifest are not delivered, and no member is blamed', async () => {
+  test('a file that is damaged in our vault is not uploaded, and no consortium member is blamed', async () => {
     const { history, join, run, held, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await history.seal(bytes('b'));
@@ -221,7 +221,7 @@ describe('delivery to members', () => {
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');
   });
 
-  test('a lost response during delivery only repeats the request, and the receipts stay correct', async () => {
+  test('an upload to a consortium member is repeated after a lost response, and logged correctly', async () => {
     const { history, join, run, held, shared, storeOf, later, receipts } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'), bytes('c'));
     await join('bank-a');
@@ -235,7 +235,7 @@ describe('delivery to members', () => {
     expect(receiptKeys.sort()).toEqual(shared());
   });
 
-  test('files are delivered in bounded batches, each with a receipt chained to the previous one', async () => {
+  test('uploads to a consortium member are logged in hash-chained batches of limited size', async () => {
     const { history, join, run, held, shared, receipts } = createDeliveryFixture();
     await history.seal(...Array.from({ length: 20 }, (_, n) => bytes(String(n))));
     await join('bank-a');
@@ -250,7 +250,7 @@ describe('delivery to members', () => {
     expect(chain.at(-1)?.value.totals).toMatchObject({ objects: shared().length, files: 20, unproven: 0 });
   });
 
-  test('a member that registers a new destination gets the whole history again', async () => {
+  test('a consortium member that registers a new bucket gets the whole chain history again', async () => {
     const { history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -265,7 +265,7 @@ describe('delivery to members', () => {
   test.each([
     { what: 'set', environmentBackupTarget: false },
     { what: 'leave', byItself: true },
-  ] as const)('a member disabled during a delivery gets nothing further: %j', async (off) => {
+  ] as const)('a consortium member that is disabled mid-upload gets no further files: %j', async (off) => {
     const { history, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -278,7 +278,7 @@ describe('delivery to members', () => {
     expect(held('bank-a').length).toBeLessThan(shared().length);
   });
 
-  test('a member that unsubscribes from chains during a delivery gets no more of their files', async () => {
+  test('a consortium member that unsubscribes from chains mid-upload gets no more of their files', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     for (let n = 0; n < 3; n++) await second.seal(bytes(String(n)));
@@ -299,7 +299,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('not even the first file is delivered of a chain that the member has just unsubscribed from', async () => {
+  test('a consortium member that unsubscribes just before a chain’s upload gets none of its files', async () => {
     const { history, second, join, run, held, storeOf, act, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -314,7 +314,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toContain('chain/second/manifests/00000001.json');
   });
 
-  test('a member that briefly unsubscribes from a chain is incomplete until the next delivery', async () => {
+  test('a consortium member that briefly unsubscribes from a chain is behind until the next upload', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
@@ -331,7 +331,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a chain added during a delivery comes with the next one', async () => {
+  test('a chain that a consortium member subscribes to mid-upload is sent in the next run', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 4; n++) await history.seal(bytes(String(n)));
     await second.seal(bytes('z'));
@@ -347,7 +347,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('only chain files, their documents and their public keys are delivered', async () => {
+  test('consortium members get only block files, their metadata and public keys', async () => {
     const { history, join, run, held, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     for (const key of [

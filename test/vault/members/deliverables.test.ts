@@ -69,7 +69,7 @@ async function taken(units: AsyncIterable<DeliveryUnit>, meanwhile = async (_seq
 }
 
 describe('the manifests after a cursor', () => {
-  test('up to eight manifests are read ahead while earlier ones are delivered', async () => {
+  test('uploads to consortium members prefetch up to eight manifests', async () => {
     const { units, furthest } = await chainOf(30);
     const given = units();
     for (let seq = 1; seq <= 20; seq++) {
@@ -79,7 +79,7 @@ describe('the manifests after a cursor', () => {
     }
   });
 
-  test('manifests are yielded in order, however slowly earlier ones are read', async () => {
+  test('prefetched manifests are returned in order, however slowly earlier ones are read', async () => {
     const { units, hooks } = await chainOf(20);
     hooks.before = async (key) => {
       const seq = parseKeyNumber(key);
@@ -88,14 +88,14 @@ describe('the manifests after a cursor', () => {
     expect(await taken(units())).toEqual({ seqs: Array.from({ length: 20 }, (_, n) => n + 1) });
   });
 
-  test('reading manifests uses at most sixteen concurrent reads, however much they cite', async () => {
+  test('prefetching manifests uses at most sixteen concurrent reads, however many files they list', async () => {
     const { units, atOnce, hooks } = await chainOf(6, 40);
     hooks.before = settle;
     expect((await taken(units())).seqs).toHaveLength(6);
     expect(atOnce.most).toBe(16);
   });
 
-  test('delivering a manifest costs four vault reads, and none is read twice', async () => {
+  test('sending a manifest to a consortium member takes four vault reads, none repeated', async () => {
     const { units, calls, seal } = await chainOf(1);
     const first = (await units().next()).value as DeliveryUnit;
     await seal();
@@ -112,7 +112,7 @@ describe('the manifests after a cursor', () => {
     ['its signature is missing', (key: string) => key.startsWith(manifestKey(6).replace('.json', '-'))],
     ['its record is missing', (key: string) => key.includes('records/slot-6-')],
     ['its agreement is missing', (key: string) => key.includes('runs/slot-6/')],
-  ])('reading manifests stops with a damage error where %s, and no later one is yielded', async (_, isLost) => {
+  ])('prefetching manifests stops and reports damage where %s', async (_, isLost) => {
     const { units, memory } = await chainOf(12);
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());
@@ -121,7 +121,7 @@ describe('the manifests after a cursor', () => {
     expect(String(error)).toMatch(/00000006|slot-6/);
   });
 
-  test('reading manifests stops with a damage error at one from another history', async () => {
+  test('prefetching manifests stops and reports damage at one from another backup history', async () => {
     const { units, memory } = await chainOf(8);
     const other = await chainOf(0);
     const history = new ToyHistory(other.memory);
@@ -134,7 +134,7 @@ describe('the manifests after a cursor', () => {
     expect(error).toMatchObject({ name: 'HistoryDamaged', message: expect.stringContaining(manifestKey(5)) });
   });
 
-  test('a vault error is thrown in order, after the earlier manifests were yielded', async () => {
+  test('a read error while prefetching manifests is thrown only after the earlier ones were returned', async () => {
     const { units, hooks } = await chainOf(8);
     hooks.before = async (key) => {
       if (key === manifestKey(5)) throw new VaultUnavailable('memory: is away', 'Wait.');
@@ -147,7 +147,7 @@ describe('the manifests after a cursor', () => {
     await expect(given.next()).rejects.toThrow(VaultUnavailable);
   });
 
-  test('the manifests to deliver include backups that finished after the first request', async () => {
+  test('an upload to a consortium member includes backups that finish while it runs', async () => {
     const { units, seal } = await chainOf(4);
     const meanwhile = async (seq: number) => {
       await settle();
@@ -165,7 +165,7 @@ describe('the manifests after a cursor', () => {
     expect(await taken(units(), meanwhile)).toEqual({ seqs: [1, 2, 3, 4, 5, 6, 7, 8] });
   });
 
-  test('the manifests to deliver include a backup that finished between two reads', async () => {
+  test('prefetching manifests does not miss a backup that finishes between two reads', async () => {
     const { units, hooks, seal } = await chainOf(4);
     let sealing: Promise<void> | undefined;
     hooks.before = async (key) => {

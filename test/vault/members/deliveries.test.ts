@@ -116,7 +116,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
 ];
 
 describe('deliveries are read only from receipts with valid signatures', () => {
-  test('receipts are checked with each key that signed them, which is read once', async () => {
+  test('verifying upload logs reads each signing key only once', async () => {
     const { vault, member } = await fixture();
     const read: string[] = [];
     const counting = Object.assign(Object.create(vault) as typeof vault, {
@@ -132,7 +132,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     expect(read).toHaveLength(7);
   });
 
-  test.each(BAD)('a delivery receipt %s is refused, and nothing counts as delivered', async (_, spoil, named) => {
+  test.each(BAD)('an upload log entry %s is refused, and nothing counts as uploaded', async (_, spoil, named) => {
     const made = await fixture();
     const { vault, member, run, history, held } = made;
     await spoil(made);
@@ -147,7 +147,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     expect(held('bank-a')).toEqual(before);
   });
 
-  test('a receipt with a broken link to its predecessor is refused', async () => {
+  test('an upload log entry with the wrong hash of its predecessor is refused', async () => {
     const { vault, member, json, signAgain } = await fixture();
     await signAgain(receipt(1), { ...json(receipt(1)), previous: 'a'.repeat(64) });
     for (const n of [2, 3]) vault.objects.delete(receipt(n));
@@ -155,7 +155,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
     await expect(readDeliveredState(vault, await member())).rejects.toMatchObject({ message: named });
   });
 
-  test('a read-back record with a wrong signature is refused', async () => {
+  test('the audit result of a consortium member’s bucket is refused if its signature is wrong', async () => {
     const { vault, member, readBack, history, run } = await fixture();
     const bytes = vault.objects.get(getReadBackKey('bank-a', 2)) ?? new Uint8Array();
     vault.objects.set(getSignatureKey(getReadBackKey('bank-a', 2), sha256(bytes)), await createToySigner().sign(bytes));
@@ -168,7 +168,7 @@ describe('deliveries are read only from receipts with valid signatures', () => {
 });
 
 describe('two deliveries at once', () => {
-  test('two concurrent deliveries count every object once, and list each in one receipt', async () => {
+  test('two concurrent uploads to one consortium member count and log each object once', async () => {
     const { history, join, run, shared, held, receipts, storeOf } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(Buffer.from(`${n} a`), Buffer.from(`${n} b`));
     await join('bank-a');
@@ -201,7 +201,7 @@ describe('two deliveries at once', () => {
     return { state, append, standing: () => readDeliveredState(vault, member) };
   }
 
-  test('files that only one delivery wrote are counted, even after each has read the other’s receipts', async () => {
+  test('files that only one of two concurrent uploads wrote are still counted', async () => {
     const { state, append, standing } = await both();
     const ours = await append(state, item('a', 'written'));
     let theirs = await append(state, item('a', 'same'), item('b', 'written'));
@@ -212,7 +212,7 @@ describe('two deliveries at once', () => {
     expect((await standing()).totals).toEqual(theirs.totals);
   });
 
-  test('concurrent deliveries write no receipt for files that the other has recorded', async () => {
+  test('an upload does not log files that a concurrent upload has already logged', async () => {
     const { state, append, standing } = await both();
     await append(state, item('a', 'there'));
     expect((await append(state, item('a', 'written'))).totals).toMatchObject({ objects: 1, unproven: 1 });
@@ -220,7 +220,7 @@ describe('two deliveries at once', () => {
   });
 });
 
-test('progress on a manifest is kept while another chain advances, so nothing is delivered twice', async () => {
+test('a stalled chain’s files are not uploaded again while another chain’s upload advances', async () => {
   const { vault, history, second, join, run, storeOf, held } = createDeliveryFixture();
   await join('bank-a');
   const puts: string[] = [];

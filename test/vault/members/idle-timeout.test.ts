@@ -26,7 +26,7 @@ afterEach(async () => {
 describe('a delivery to a store that never answers', () => {
   const healthy = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 
-  test('with one unresponsive member, the other nine finish without delay, and it is marked as degraded', async () => {
+  test('an unresponsive consortium member is marked as degraded, and delays none of the others', async () => {
     const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join(...healthy, 'gone');
@@ -56,7 +56,7 @@ describe('a delivery to a store that never answers', () => {
     expect(held('gone')).toEqual(shared());
   });
 
-  test('a timed-out delivery writes a receipt for what arrived, and ignores later answers', async () => {
+  test('a timed-out upload to a consortium member logs what arrived, and ignores late responses', async () => {
     const { history, join, run, held, shared, storeOf, receipts, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
@@ -80,7 +80,7 @@ describe('a delivery to a store that never answers', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a timed-out delivery is not retried while an abandoned call is still pending', async () => {
+  test('a timed-out upload is not retried while its abandoned request is still pending', async () => {
     const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -102,7 +102,7 @@ describe('a delivery to a store that never answers', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('an unresponsive member’s check is left to the next hour', async () => {
+  test('the check of a consortium member’s bucket times out if the bucket does not respond', async () => {
     const { vault, register, registry, storeOf, boundedBy } = createDeliveryFixture();
     await register('bank-a');
     storeOf('bank-a').fault = 'stuck';
@@ -124,7 +124,7 @@ describe('a destination with an idle timeout', () => {
     return { time, store, stuck, destination: withIdleTimeout(store, { timer: time, stuck }) };
   };
 
-  test('a destination is not blamed when we are slow to supply bytes', async () => {
+  test('an upload to a consortium member does not time out because our side is slow', async () => {
     const { time, destination, store } = made();
     async function* slow() {
       for (const part of ['a', 'b']) {
@@ -136,7 +136,7 @@ describe('a destination with an idle timeout', () => {
     expect(store.objects.get('a')).toEqual(bytes('ab'));
   });
 
-  test('a destination does not time out while it accepts bytes or stores other objects', async () => {
+  test('an upload does not time out while the bucket still accepts bytes or stores other objects', async () => {
     const { time, destination, store } = made();
     const put = store.put.bind(store);
     store.put = async (asked, body, signal) => {
@@ -151,7 +151,7 @@ describe('a destination with an idle timeout', () => {
     expect(await time.drive(Promise.all(both))).toEqual([{ outcome: 'written' }, { outcome: 'written' }]);
   });
 
-  test('a destination gets no more bytes after a timeout, so that no object looks complete', async () => {
+  test('a timed-out upload sends no more bytes, so that no partial object looks complete', async () => {
     const { time, destination, store, stuck } = made();
     const go = Promise.withResolvers<void>();
     let end: unknown;
@@ -198,7 +198,7 @@ describe('a destination with an idle timeout', () => {
     },
   );
 
-  test('a read that stops half way ends with MemberUnavailable', async () => {
+  test('a download from a consortium member’s bucket that stalls halfway fails with MemberUnavailable', async () => {
     const { time, destination, store } = made();
     store.read = async () =>
       (async function* () {

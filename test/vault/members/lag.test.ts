@@ -21,14 +21,14 @@ async function createLaggingMember() {
   return { fixture, readStatus };
 }
 
-test('a member shows a remaining time only while a delivery is running', async () => {
+test('a consortium member’s status shows a remaining time only during an upload', async () => {
   const { fixture, readStatus } = await createLaggingMember();
   expect((await readStatus()).estimateSeconds).toBeGreaterThan(0);
   fixture.later(3600);
   expect(await readStatus()).toMatchObject({ estimateSeconds: null, chains: [{ node: 'consortium' }] });
 });
 
-test('a member that has left has no lag', async () => {
+test('a member that has left the consortium is not shown as lagging', async () => {
   const { fixture, readStatus } = await createLaggingMember();
   await fixture.act('bank-a', { what: 'leave' });
   expect(await readStatus()).toMatchObject({ chains: [], progress: null, estimateSeconds: null });

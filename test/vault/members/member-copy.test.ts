@@ -26,7 +26,7 @@ async function prove(vault: MemoryVault, more = {}) {
   return { ...report, all: findings, codes: findings.map(({ code }) => code) };
 }
 
-test('a member that trusts only the earlier signing key accepts its successor, with a note', async () => {
+test('a consortium member that trusts the old signing key accepts its successor, with a note', async () => {
   const { history, join, run, storeOf } = createDeliveryFixture();
   await history.seal(Buffer.from('a'));
   await join('bank-a');
@@ -44,7 +44,7 @@ test('a member that trusts only the earlier signing key accepts its successor, w
 });
 
 describe('a member’s copy', () => {
-  test('a member’s copy verifies byte for byte, without mentioning node backups or leases', async () => {
+  test('a consortium member’s chain backup verifies without the files that only the operator has', async () => {
     const vault = await createMemberCopy(fixture.vault);
     expect([...vault.objects.keys()].filter((key) => /^(sets|leases)\//.test(key))).toEqual([]);
     const files = [...vault.objects].filter(([key]) => key.endsWith('.rlp'));
@@ -53,19 +53,19 @@ describe('a member’s copy', () => {
     expect(report).toMatchObject({ status: 'proven', codes: [], chains: [{ files: files.length, bytes }] });
   });
 
-  test('a member’s copy verifies during a delivery, with a note on files that still await their manifest', async () => {
+  test('a consortium member’s chain backup verifies mid-upload, noting files that have no manifest yet', async () => {
     const { status, codes, heads, all } = await prove(await createMemberCopy(fixture.vault, 2));
     expect([status, codes]).toEqual(['proven', ['OBJECT_UNCITED']]);
     expect(heads).toMatchObject([{ seq: 2 }]);
     expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} refers to`);
   });
 
-  test('a member’s copy cannot be verified before the first manifest has arrived', async () => {
+  test('a consortium member’s chain backup cannot be verified before the first manifest arrives', async () => {
     const { status, codes } = await prove(await createMemberCopy(fixture.vault, 0));
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });
 
-  test('a member’s copy is found from the folder or bucket that contains it', async () => {
+  test('verify finds a consortium member’s chain backup given only the enclosing folder or bucket', async () => {
     const share = await createMemberCopy(fixture.vault);
     const bucket = new MemoryVault();
     for (const [key, bytes] of share.objects) await bucket.putOnce(`ledgerhold/lab/bank-a/${key}`, bytes);
@@ -80,7 +80,7 @@ describe('a member’s copy', () => {
     'chain/consortium/records/a/b.json',
     'zzz/1.json',
     'keyring/1.pem',
-  ])('an unrelated %s in a member’s copy is reported, and does not fail verification', async (key) => {
+  ])('an unrelated %s in a consortium member’s bucket is reported, but passes verification', async (key) => {
     const vault = await createMemberCopy(fixture.vault);
     await vault.putOnce(key, Buffer.from('x'));
     const { status, codes, all } = await prove(vault);
@@ -88,7 +88,7 @@ describe('a member’s copy', () => {
     expect(all[0]?.text).toContain(`1 object outside the layout of a vault (${key})`);
   });
 
-  test('any missing object or flipped bit in a member’s copy is found', async () => {
+  test('verify detects any missing object or flipped bit in a consortium member’s chain backup', async () => {
     const whole = await createMemberCopy(fixture.vault);
     for (const [key, bytes] of whole.objects) {
       const gone = await createMemberCopy(fixture.vault);
@@ -104,7 +104,7 @@ describe('a member’s copy', () => {
     }
   });
 
-  test('a member’s copy fails verification with another public key', async () => {
+  test('a consortium member’s chain backup fails verification with the wrong public key', async () => {
     const report = await prove(await createMemberCopy(fixture.vault), { publicKeys: [generateKeys().publicKey] });
     expect([report.status, new Set(report.codes)]).toEqual(['violated', new Set(['SIGNER_UNTRUSTED'])]);
   });

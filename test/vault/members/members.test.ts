@@ -5,7 +5,7 @@ import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts
 const bytes = (text: string) => Buffer.from(text);
 
 describe('the registry of members', () => {
-  test('the member registry keeps every version with its author and time, and loses no concurrent change', async () => {
+  test('every change to a consortium member’s settings is kept with its author and time', async () => {
     const { vault, register, registry } = createDeliveryFixture();
     await register('bank-a');
     await Promise.all([
@@ -22,7 +22,7 @@ describe('the registry of members', () => {
   });
 
   test.each(['edited', 'moved', 'truncated'])(
-    'a registry version that was %s is reported, and nothing is delivered to that member',
+    'a consortium member whose settings file was %s is reported, and gets no uploads',
     async (how) => {
       const { vault, join, run, history, held, shared } = createDeliveryFixture();
       await history.seal(bytes('a'));
@@ -45,7 +45,7 @@ describe('the registry of members', () => {
   test.each([
     ['edited', (version: object) => ({ ...version, by: 'nobody' })],
     ['taken away', () => undefined],
-  ])('an earlier registry version that was %s is refused', async (_, edit) => {
+  ])('an earlier version of a consortium member’s settings is refused if it was %s', async (_, edit) => {
     const { vault, join } = createDeliveryFixture();
     await join('bank-a');
     const newest = (await readMember(vault, 'bank-a'))?.value.n ?? 0;

@@ -30,7 +30,7 @@ describe('a destination that another vault has filled', () => {
     store.put = async (item, ...rest) => (store.objects.has(item.key) ? { outcome: 'there' } : put(item, ...rest));
   };
 
-  test('a readable destination that another vault has filled gets no file, and is reported', async () => {
+  test('a member’s readable bucket that holds another vault’s backups is reported, and gets no uploads', async () => {
     const { before, now } = await deployedAgain();
     now.storeOf('bank-a').grantsReads = true;
     asBucket(now.storeOf('bank-a'));
@@ -44,7 +44,7 @@ describe('a destination that another vault has filled', () => {
     }
   });
 
-  test('an unreadable destination that another vault has filled gets no file', async () => {
+  test('a member’s write-only bucket that holds another vault’s backups gets no uploads', async () => {
     const { before, now } = await deployedAgain();
     const store = now.storeOf('bank-a');
     asBucket(store);
@@ -62,7 +62,7 @@ describe('a destination that another vault has filled', () => {
     expect(await now.run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
   });
 
-  test('a member that moves to a destination filled by another vault is suspended', async () => {
+  test('a consortium member is suspended if it switches to a bucket with another vault’s backups', async () => {
     const { before, now } = await deployedAgain();
     const store = now.storeOf('bank-a');
     const there = [...store.objects];
@@ -78,7 +78,7 @@ describe('a destination that another vault has filled', () => {
     expect(now.held('bank-a')).toEqual(before.held('bank-a'));
   });
 
-  test('a destination filled by another vault does not block deliveries to other members', async () => {
+  test('one member’s bucket holding another vault’s backups does not block uploads to other members', async () => {
     const { now } = await deployedAgain();
     asBucket(now.storeOf('bank-a'));
     now.storeOf('bank-a').grantsReads = true;
@@ -87,7 +87,7 @@ describe('a destination that another vault has filled', () => {
     expect(now.held('bank-b')).toEqual(now.shared());
   });
 
-  test('a destination is recognized as ours after a first delivery that ended before its receipt', async () => {
+  test('uploads to a member’s bucket resume if the first one was interrupted before being logged', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -99,7 +99,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('a destination is recognized as ours by a receipt of an earlier registration, as the first release wrote them', async () => {
+  test('uploads to a re-registered bucket continue if the first release had already written to it', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -111,7 +111,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('`verify` reports a destination in which a first-release vault has continued another vault’s history', async () => {
+  test('`verify` reports a member’s bucket in which the first release may have mixed two vaults’ backups', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -128,7 +128,7 @@ describe('a destination that another vault has filled', () => {
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });
 
-  test('a destination that has only a format.json accepts deliveries', async () => {
+  test('a consortium member’s bucket that contains only format.json accepts uploads', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -171,7 +171,7 @@ describe('a copy that is newer than the vault', () => {
     ['the history', 9],
     ['everything', 1],
   ] as const)(
-    'a member ahead of a rolled-back vault gets nothing and is not blamed (the vault has %s, and %i runs since)',
+    'a rolled-back vault uploads nothing to a member with newer backups (vault keeps %s, %i runs since)',
     async (keeps, runs) => {
       const { now, written } = await setBack(keeps);
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));
@@ -187,7 +187,7 @@ describe('a copy that is newer than the vault', () => {
     },
   );
 
-  test('a member that is ahead of the vault also stops deliveries to the other members', async () => {
+  test('all uploads stop if one consortium member has newer backups than the vault', async () => {
     const { now } = await setBack('everything');
     await now.join('bank-b');
     await now.history.seal(Buffer.from('other'));
@@ -195,21 +195,21 @@ describe('a copy that is newer than the vault', () => {
     expect(now.held('bank-b').filter((key) => key.startsWith('chain/'))).toEqual([]);
   });
 
-  test('a member’s copy that is newer than the vault is detected without a delivery, even before the first run', async () => {
+  test('a consortium member with newer backups than the vault is detected before any backup or upload', async () => {
     const { now, store } = await setBack('everything');
     const member = (await readMember(now.vault, 'bank-a'))?.value as Member;
     const found = await findRunsOnlyAtMember(now.vault, member, store, AbortSignal.any([]));
     expect(found?.message).toContain(getChainManifestKey('consortium', 6));
   });
 
-  test('a member whose newer copy is signed by a key that the vault does not know yet gets nothing', async () => {
+  test('a consortium member gets no uploads if it has newer backups signed by an unknown key', async () => {
     const { now, written } = await setBack('the history', true);
     await now.history.seal(Buffer.from('other'));
     expect(await now.run()).toMatchObject({ 'bank-a': { fault: { name: 'OTHER_HISTORY' } } });
     expect(written).toEqual([]);
   });
 
-  test('a copy whose manifests lack signatures does not count as newer', async () => {
+  test('unsigned manifests in a consortium member’s bucket count as tampering, not as newer backups', async () => {
     const { now, store } = await setBack('the history');
     for (const key of store.objects.keys()) if (key.endsWith('.sig')) store.objects.delete(key);
     await now.history.seal(Buffer.from('other'));

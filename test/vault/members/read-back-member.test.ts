@@ -44,7 +44,7 @@ async function readable(files = 6) {
 }
 
 describe('reading back delivered files', () => {
-  test('a member’s objects are each re-read once a week, in daily shares, at most once a day', async () => {
+  test('each file in a consortium member’s bucket is re-verified weekly, spread over daily runs', async () => {
     const { store, week, held, readBack, later } = await readable();
     const ends = await week();
     expect([...store.keysRead].sort()).toEqual(held('bank-a'));
@@ -59,7 +59,7 @@ describe('reading back delivered files', () => {
     expect(store.keysRead.length).toBe(held('bank-a').length + (ends[0]?.objects ?? NaN));
   });
 
-  test('re-reading covers a limited number of bytes per run, and continues where the last one ended', async () => {
+  test('auditing a member’s bucket reads limited bytes per run, and resumes where it stopped', async () => {
     const { store, readBack, later, held, newest } = await readable(12);
     let most = 0;
     for (let turn = 0; turn < READ_BACK_DAYS * 24; turn++) {
@@ -71,7 +71,7 @@ describe('reading back delivered files', () => {
     expect(await newest()).toMatchObject({ whole: true, fault: null, unread: 0 });
   });
 
-  test('re-reading skips and reports files larger than one run may read', async () => {
+  test('auditing a member’s bucket skips and reports files larger than the limit per run', async () => {
     const { store, history, run, readBack, later, held, newest } = await readable();
     await history.seal(Buffer.alloc(100_000));
     await run();
@@ -84,7 +84,7 @@ describe('reading back delivered files', () => {
     expect(store.keysRead).toHaveLength(held('bank-a').length - 1);
   });
 
-  test('a missed week of re-reading is caught up only once', async () => {
+  test('a missed week of audits of a member’s bucket is made up only once', async () => {
     const { store, readBack, later, held } = await readable();
     await readBack('bank-a');
     later(30 * DAY);
@@ -93,7 +93,7 @@ describe('reading back delivered files', () => {
     expect([...store.keysRead].sort()).toEqual(held('bank-a'));
   });
 
-  test('a changed byte in a member’s copy suspends the member as TAMPERED, and the object is left unchanged', async () => {
+  test('an audit that finds a changed byte in a member’s bucket suspends uploads as TAMPERED', async () => {
     const { store, week, member, newest, readBack, act, later } = await readable();
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     const right = store.objects.get(key) as Uint8Array;
@@ -119,7 +119,7 @@ describe('reading back delivered files', () => {
     ['longer', Buffer.from('file 0 and more')],
     ['shorter', Buffer.from('file')],
     ['empty', Buffer.alloc(0)],
-  ])('a member’s object that is %s is reported as TAMPERED', async (_, bytes) => {
+  ])('a file in a consortium member’s bucket that is %s is reported as TAMPERED', async (_, bytes) => {
     const { store, week, member } = await readable(1);
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     store.objects.set(key, bytes);
@@ -127,7 +127,7 @@ describe('reading back delivered files', () => {
     expect((await member()).fault?.name).toBe('TAMPERED');
   });
 
-  test('re-reading a member’s copy stops on an object that never ends', async () => {
+  test('auditing a consortium member’s bucket stops reading an object that never ends', async () => {
     const { store, week, member } = await readable(1);
     store.read = async () =>
       (async function* () {
@@ -137,7 +137,7 @@ describe('reading back delivered files', () => {
     expect((await member()).fault?.name).toBe('TAMPERED');
   });
 
-  test('an object missing from a member’s copy is reported as MISSING_AT_MEMBER, and is not delivered again', async () => {
+  test('a file missing from a consortium member’s bucket is reported, and not uploaded again', async () => {
     const { store, week, member, run } = await readable();
     const [key = ''] = [...store.objects.keys()].filter((each) => each.endsWith('.rlp'));
     store.objects.delete(key);
@@ -150,7 +150,7 @@ describe('reading back delivered files', () => {
     expect(store.objects.has(key)).toBe(false);
   });
 
-  test('a member’s files are never re-read without permission, and a revoked permission is not a fault', async () => {
+  test('a consortium member’s bucket is audited only with permission, and revoking that is no error', async () => {
     const { store, readBack, member, join, later, storeOf } = await readable();
     await join('bank-b');
     expect((await readBack('bank-b')).outcome).toBe('idle');
@@ -161,7 +161,7 @@ describe('reading back delivered files', () => {
     expect(await member()).toMatchObject({ state: 'active', fault: null, check: { faults: [], reads: false } });
   });
 
-  test('a member whose store is unreachable is degraded, and retried later', async () => {
+  test('a consortium member whose bucket is unreachable is marked as degraded, and retried later', async () => {
     const { store, readBack, member, later } = await readable();
     store.fault = 'away';
     for (let n = 0; n < READ_BACK_DAYS && (await member()).state === 'active'; n++, later(DAY))
@@ -169,7 +169,7 @@ describe('reading back delivered files', () => {
     expect(await member()).toMatchObject({ state: 'degraded', fault: { name: MemberUnavailable.name } });
   });
 
-  test('re-reading a member’s files starts over at a new destination, where earlier results do not count', async () => {
+  test('the audit of a consortium member’s files starts over when it switches buckets', async () => {
     const { store, readBack, joinReadable, run, newest } = await readable();
     await readBack('bank-a');
     const before = await newest();
@@ -185,7 +185,7 @@ describe('reading back delivered files', () => {
 });
 
 describe('a read-back record', () => {
-  test('a read-back record is signed, and chained to the one before', async () => {
+  test('each audit result for a member’s bucket is signed, and hash-chained to the previous one', async () => {
     const { vault, readBack, later } = await readable();
     await readBack('bank-a');
     later(DAY);
@@ -197,7 +197,7 @@ describe('a read-back record', () => {
     }
   });
 
-  test('an edited read-back record is refused', async () => {
+  test('an edited audit result for a consortium member’s bucket is refused', async () => {
     const { vault, readBack, later } = await readable();
     await readBack('bank-a');
     const key = 'proofs/bank-a/00000001.json';
@@ -212,7 +212,7 @@ describe('a read-back record', () => {
     await expect(readBack('bank-a')).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('re-reading verifies objects that existed before the delivery, each once', async () => {
+  test('auditing a member’s bucket verifies objects that were skipped on upload because they existed', async () => {
     const { store, joinReadable, run, week, status } = await readable();
     const put = store.put.bind(store);
     // A bucket does not look: it says no more than that the key is taken.

@@ -236,7 +236,7 @@ const WRONG: readonly Wrong[] = [
 ];
 
 describe('verifying deliveries to members', () => {
-  test('deliveries verify by their receipts and read-backs, one line per member', async () => {
+  test('verify checks each consortium member’s upload and audit logs, and prints one line per member', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.findings, report.status]).toEqual([[], [], 'proven']);
     const objects = fixture.shared().length;
@@ -247,13 +247,13 @@ describe('verifying deliveries to members', () => {
     ]);
   });
 
-  test.each(WRONG)('verifying deliveries detects %s', async (_, spoil, code, about) => {
+  test.each(WRONG)('verifying the log of uploads to consortium members detects %s', async (_, spoil, code, about) => {
     const report = await prove(await changed(spoil));
     expect(getFindings(report).map(({ code: each, about: what }) => [each, what])).toContainEqual([code, about]);
     expect([report.status, codes(report, 'bank-b')]).toEqual(['violated', []]);
   });
 
-  test('a missing delivery record does not invalidate the others', async () => {
+  test('verify reports a missing upload log entry, and still checks the others', async () => {
     const vault = await changed(async (all) => {
       await signAgain<DeliveryReceipt>(all, receipt(4), ({ totals }) => ({ totals: { ...totals, files: 0 } }));
       all.delete(receipt(2));
@@ -264,7 +264,7 @@ describe('verifying deliveries to members', () => {
       expect(codes(await prove(await changed((all) => all.delete(key))))).toEqual(['LINK_MISSING']);
   });
 
-  test('one flipped bit in any receipt, read-back record or signature fails verification', async () => {
+  test('one flipped bit in a consortium member’s upload log, audit log or signatures fails verification', async () => {
     for (const [key, bytes] of fixture.vault.objects) {
       if (!/^(deliveries|proofs)\//.test(key)) continue;
       const vault = await changed((all) => {
@@ -275,7 +275,7 @@ describe('verifying deliveries to members', () => {
     }
   });
 
-  test('any missing receipt, read-back or signature is found, except a newest receipt that nothing refers to', async () => {
+  test('verify detects any missing upload or audit log entry, except an unreferenced newest one', async () => {
     const unseen = [receipt(4, 'bank-b'), proof(8)];
     for (const key of fixture.vault.objects.keys()) {
       if (!/^(deliveries|proofs)\//.test(key) || unseen.includes(key)) continue;
@@ -284,7 +284,7 @@ describe('verifying deliveries to members', () => {
     for (const key of unseen) expect((await prove(await changed((all) => all.delete(key)))).status).toBe('proven');
   });
 
-  test('read-backs reveal a missing newest receipt, which is reported as possibly not copied yet', async () => {
+  test('a missing newest upload log entry that an audit refers to makes verification inconclusive', async () => {
     const report = await prove(await changed((all) => all.delete(receipt(4))));
     expect([codes(report), report.status]).toEqual([['RECEIPTS_MISSING'], 'unknown']);
     const none = await prove(
@@ -295,7 +295,7 @@ describe('verifying deliveries to members', () => {
     expect([codes(none), none.members[0]]).toMatchObject([['RECEIPTS_MISSING'], { receipts: 0, head: null }]);
   });
 
-  test('delivery receipts reveal that the newest backups were removed from the vault', async () => {
+  test('the log of uploads to consortium members reveals that the vault’s newest backups were removed', async () => {
     const report = await prove(
       await changed((all) => {
         const key = getChainManifestKey('second', 3);
@@ -310,7 +310,7 @@ describe('verifying deliveries to members', () => {
     ]);
   });
 
-  test('delivery verification is unknown without a key, and fails with a short message with a wrong one', async () => {
+  test('verifying upload logs is inconclusive without a public key, and fails with a wrong one', async () => {
     const without = await prove(fixture.vault, { publicKeys: [] });
     expect([codes(without), without.members[0]?.status]).toEqual([['NO_PUBLIC_KEY'], 'unknown']);
     const other = await prove(fixture.vault, { publicKeys: [await createToySigner().publicKeyPem()] });
@@ -319,7 +319,7 @@ describe('verifying deliveries to members', () => {
     expect(other.members[0]?.findings.at(-1)?.text).toContain('(and 9 more like it)');
   });
 
-  test('records signed by an endorsed key verify, and fail if that key is missing', async () => {
+  test('upload logs signed by a rotated key verify, and fail if its public key is missing', async () => {
     const signer = createToySigner();
     const vault = await changed(async (all) => {
       const own = new MemoryVault();
@@ -332,7 +332,7 @@ describe('verifying deliveries to members', () => {
     expect((await prove(vault)).findings.map(({ code }) => code)).toContain('KEY_MISSING');
   });
 
-  test('deliveries verify even while more are in progress', async () => {
+  test('upload logs verify even while more uploads are in progress', async () => {
     const { vault, history, second, run } = await filled();
     let growing: Promise<unknown> | undefined;
     const grow = async () => {
@@ -353,7 +353,7 @@ describe('verifying deliveries to members', () => {
     }
   });
 
-  test('deliveries are not checked in a member’s copy, or when single backups are verified', async () => {
+  test('verify skips upload logs in a consortium member’s bucket, or when given single backups', async () => {
     const share = await changed((all) => {
       for (const key of all.keys()) if (!/^(chain|keys)\/|^format/.test(key)) all.delete(key);
     });

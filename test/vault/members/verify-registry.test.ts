@@ -98,7 +98,7 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
   ];
 
 describe('the registry of members', () => {
-  test('an unchanged member registry verifies', async () => {
+  test('a consortium’s untouched member registry passes verification', async () => {
     const report = await prove(fixture.vault);
     expect([getFindings(report), report.status]).toEqual([[], 'proven']);
   });
@@ -109,13 +109,13 @@ describe('the registry of members', () => {
     expect(getFindings(report)).toContainEqual([code, about]);
   });
 
-  test('a missing member registry gives an unknown result, because a vault’s copy may not have it yet', async () => {
+  test('a missing member registry makes verification inconclusive, since it may not be copied yet', async () => {
     const report = await prove(await changed((all) => [1, 2, 3].map((n) => all.delete(at(n)))));
     expect([report.status, getFindings(report)]).toEqual(['unknown', [['REGISTRY_MISSING', at(1)]]]);
   });
 });
 
-test('a member fails verification while its newest read-back found a changed file', async () => {
+test('verify fails while the latest audit of a consortium member’s bucket shows a changed file', async () => {
   const { vault, storeOf, readBack, later, joinReadable, run } = await filled();
   const store = storeOf('bank-a');
   for (const [key, bytes] of store.objects)

@@ -52,7 +52,7 @@ describe('re-reading stored backups', () => {
     return copyAndOpen(fixture.vault, fixture.keys, 'sets');
   }
 
-  test('each backup is re-read once in each vault, and again before that result goes stale', async () => {
+  test('each backup is re-verified in each vault, and again before that result goes stale', async () => {
     const { read, load } = await createBackups();
     const counts = [];
     for (const on of [1, 1, 5, 6]) counts.push((await read(on)).whole);
@@ -60,7 +60,7 @@ describe('re-reading stored backups', () => {
     expect(getReadAt(await load(), { seq: 1 }, 'second')).toEqual(day(6));
   });
 
-  test('a small re-reading budget covers one backup a day, newest first, even with several processes', async () => {
+  test('with a small read budget, one backup a day is re-verified, newest first, across processes', async () => {
     const { read, load } = await createBackups();
     for (const on of [1, 1, 2]) await read(on, { second: undefined }, { bytesPerDay: 1 });
     const evidence = await load();
@@ -107,7 +107,7 @@ describe('re-reading stored backups', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a network error while re-reading counts as "not read", never as damage, and other backups are still read', async () => {
+  test('a network error while re-verifying a backup is not damage, and other backups are still checked', async () => {
     const { second, read, load } = await createBackups();
     const failing = Object.create(second) as MemoryVault;
     failing.read = async function* (key, range) {
@@ -133,13 +133,13 @@ describe('re-reading stored backups', () => {
     expect(await read(1, { trust: new Map() })).toMatchObject({ whole: 0, damaged: [] });
   });
 
-  test('re-reading writes nothing to the vault of another network', async () => {
+  test('re-verifying backups writes nothing to the vault of another network', async () => {
     const { vault, read } = await createBackups();
     await read(1, { network: 'other' });
     expect(findKey(vault, /^evidence/)).toBe('');
   });
 
-  test('a backup that is too large to be re-read in any pass is reported as a failure', async () => {
+  test('a backup too large to be re-verified in one run is reported as a failure', async () => {
     const { read } = await createBackups();
     expect(await read(1, {}, { bytesPerPass: 1 })).toMatchObject({ whole: 0, failure: { name: 'ReadBackTooLarge' } });
   });

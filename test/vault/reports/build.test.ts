@@ -46,7 +46,7 @@ async function expire({ vault, keys, registry }: ReportFixture, count: number): 
 }
 
 describe('a report as a whole', () => {
-  test('the report of a good day meets all requirements, and each row cites a manifest by its digest', async () => {
+  test('a fault-free day’s compliance report meets all requirements, and names manifests by digest', async () => {
     const fixture = await createGoodDay();
     const report = Report.parse(await fixture.report({ policy: WITH_CHAIN }));
     expect(report.result).toBe('met');
@@ -67,7 +67,7 @@ describe('a report as a whole', () => {
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
   });
 
-  test('a report fails its requirements after any one signed document or backed-up file is truncated', async () => {
+  test('a compliance report shows unmet requirements if any one file in the vault is truncated', async () => {
     const fixture = await createGoodDay();
     const { objects } = fixture.vault;
     const kinds = [
@@ -94,7 +94,7 @@ describe('a report as a whole', () => {
     ['empty', undefined, undefined, 'unknown'],
     ['empty, with a config', undefined, POLICY, 'not-met'],
     ['of a newer format', '{"format":"ledgerhold/vault/2"}', POLICY, 'unknown'],
-  ])('the report of a vault that is %s shows nothing as good', async (_, format, policy, result) => {
+  ])('the compliance report for a vault that is %s shows nothing as good', async (_, format, policy, result) => {
     const fixture = await createReportFixture();
     if (format !== undefined) fixture.vault.objects.set('format.json', Buffer.from(format));
     const report = await fixture.report({ policy });
@@ -102,14 +102,14 @@ describe('a report as a whole', () => {
     expect(Object.values(listResults(report))).not.toContain('not-applicable');
   });
 
-  test('no report is written for an unreachable vault, or that of another network', async () => {
+  test('no compliance report is written if the vault is unreachable or belongs to another network', async () => {
     const fixture = await createGoodDay();
     await expect(fixture.report({ vault: createUnreachableVault() })).rejects.toThrow(VaultUnavailable);
     const policy = { ...POLICY, network: 'other' as never };
     await expect(fixture.report({ policy })).rejects.toMatchObject({ name: 'ForeignVault' });
   });
 
-  test('a report’s result is unknown if backups were off and nothing else could be assessed', async () => {
+  test('a compliance report is inconclusive if backups were disabled and nothing else can be assessed', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([-5]);
     expect((await fixture.report({ policy: { ...POLICY, nodes: [{ ...SET_NODE, enabled: false }] } })).result).toBe(
@@ -138,7 +138,7 @@ describe('the RPO', () => {
     });
   });
 
-  test('the RPO does not count a damaged backup, and cites the last one before the gap', async () => {
+  test('the RPO calculation ignores a damaged backup, and names the last good one before the gap', async () => {
     const row = await assess(EVERY_4_HOURS, ({ vault }) => vault.objects.delete('sets/toy-1/runs/at-8/1/app.bin'));
     expect(row?.details).toEqual(['2026-11-01 10:00 to 2026-11-01 12:00: exceeded, after toy-1/2']);
     expect(row?.evidence.map(({ key }) => key)).toContain('sets/toy-1/manifests/00000002.json');
@@ -162,7 +162,7 @@ describe('the RPO', () => {
     expect([report.from, findRow(report, 'rpo')?.result]).toEqual(['2026-11-01T12:00:00.000Z', 'met']);
   });
 
-  test('the RPO target comes from the manifests, not today’s config, until the vault records its end', async () => {
+  test('the RPO target comes from the schedule in force at the time, not from today’s config', async () => {
     const fixture = await createReportFixture();
     const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
     await fixture.backUp([0, 4, 8], undefined, undefined, undefined, { schedule });
@@ -181,7 +181,7 @@ describe('the RPO', () => {
     expect(row).toMatchObject({ result: 'unknown', text: expect.stringMatching(/would have lost 4 h/) });
   });
 
-  test('a chain’s objective follows its settings, and is only recorded if they excuse some time', async () => {
+  test('time during which a chain’s backups were disabled does not count against its RPO', async () => {
     const fixture = await createReportFixture();
     await fixture.runChain(0, 6);
     const assessChain = async () => findRow(await fixture.report({ policy: WITH_CHAIN }), 'rpo', 'consortium');
@@ -204,7 +204,7 @@ describe('encryption and the second copy', () => {
     });
   });
 
-  test('the report judges a chunked dump by its chunks, until it expires', async () => {
+  test('the compliance report checks the encryption of a chunked dump’s chunks, until it expires', async () => {
     const fixture = await createReportFixture();
     const toChunks = async (captured: Captured): Promise<Captured> => {
       const [whole] = captured.artifacts as [Artifact];
@@ -226,7 +226,7 @@ describe('encryption and the second copy', () => {
     });
   });
 
-  test('the report counts a volume snapshot as not known to be encrypted, and without a second copy', async () => {
+  test('the compliance report counts a volume snapshot as neither provably encrypted nor copied off-site', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([0], ['age'], 'toy-1', async (captured) => ({
       ...captured,
@@ -236,7 +236,7 @@ describe('encryption and the second copy', () => {
     expect(listResults(await fixture.report())).toMatchObject({ encryption: 'unknown', 'second-copy': 'not-met' });
   });
 
-  test('a snapshot counts as encrypted by its key, and as copied by the record of its copy', async () => {
+  test('the compliance report shows whether each RDS snapshot is encrypted and copied off-site', async () => {
     const rds = createTwoAccounts();
     const { vault, second, keys } = rds;
     const report = async () => (await createReportFixture()).report({ vault, second, publicKeys: [keys.publicKey] });
@@ -253,14 +253,14 @@ describe('encryption and the second copy', () => {
     ['toy-1', /manifests\/00000006\.json/, /toy-1\/6: not copied/],
     ['toy-1', /at-4\/1\/app\.bin/, /toy-1\/2: in the second vault/],
     ['consortium', /\.rlp/, /consortium\/1: in the second vault/],
-  ])('the report finds no second copy of %s without %s', async (node, missing, detail) => {
+  ])('the compliance report flags %s if the off-site vault lacks %s', async (node, missing, detail) => {
     const fixture = await createGoodDay();
     for (const key of fixture.second.objects.keys()) if (missing.test(key)) fixture.second.objects.delete(key);
     const row = findRow(await fixture.report({ policy: WITH_CHAIN }), 'second-copy', node);
     expect([row?.result, row?.details[0]]).toEqual(['not-met', expect.stringMatching(detail)]);
   });
 
-  test('the report counts a fresh backup without a copy as pending, and does not count an expired one', async () => {
+  test('the compliance report shows a fresh backup’s off-site copy as pending, and skips expired ones', async () => {
     const fixture = await createGoodDay();
     await fixture.backUp([23]);
     await expire(fixture, 2);
@@ -273,7 +273,7 @@ describe('encryption and the second copy', () => {
     ['empty', { second: new MemoryVault() }, 'not-met'],
     ['not configured', { second: undefined, policy: { ...POLICY, hasSecondVault: false } }, 'not-met'],
     ['not known', { second: undefined, policy: undefined }, 'unknown'],
-  ])('a second vault that is %s fails the report’s requirement', async (_, changes, result) => {
+  ])('an off-site vault that is %s fails the compliance report’s off-site requirement', async (_, changes, result) => {
     expect(listResults(await (await createGoodDay()).report(changes))['second-copy']).toBe(result);
   });
 });
@@ -305,7 +305,7 @@ describe('restore tests', () => {
     ['before the period, and not due again', [[-100, {}]], 30, 'met'],
     ['before the period, and overdue', [[-100, {}]], 2, 'not-met'],
   ] as const)(
-    'the report judges the restore test requirement correctly: %s',
+    'the compliance report judges the restore test requirement correctly: %s',
     async (_, tests, restoreTestDays, result) => {
       const fixture = await createReportFixture();
       await fixture.backUp([-101, 0]);
@@ -327,7 +327,7 @@ describe('a member in the report', () => {
     return (member = 'bank-a') => findRow(report, 'members', member);
   };
 
-  test('the report counts a member that got a backup late or never as not served', async () => {
+  test('the compliance report flags a consortium member that got a backup late or never', async () => {
     expect((await assess((fixture) => fixture.deliver(9)))()).toMatchObject({
       result: 'not-met',
       details: ['consortium/1: late by 2 h'],
@@ -335,7 +335,7 @@ describe('a member in the report', () => {
     expect((await assess(async () => {}))()).toMatchObject({ result: 'not-met', figures: { delivered: 0, late: 1 } });
   });
 
-  test('the report expects no deliveries to a member after it paused, and sets no deadline for runs before it joined', async () => {
+  test('the compliance report expects no uploads before a member joined or after it paused', async () => {
     const row = await assess(async (fixture) => {
       await fixture.deliver(2);
       await fixture.act(3, 'bank-a', { what: 'set', environmentBackupTarget: false });

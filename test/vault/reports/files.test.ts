@@ -47,12 +47,12 @@ test('a signed report verifies, and any change to it is found', async () => {
   expect(await listCodes((await sealReport(report, generateKeys().signer)).files)).toEqual(['SIGNER_UNTRUSTED']);
 });
 
-test('a report’s signature is not valid for a vault document, nor the other way round', async () => {
+test('a compliance report’s signature cannot be reused for other vault files, nor theirs for a report', async () => {
   expect(verifySignature(fixture.keys.publicKey, files.json, files.sig)).toBe(false);
   expect(await listCodes({ sig: await fixture.keys.signer.sign(files.json) })).toEqual(['SIGNATURE_WRONG']);
 });
 
-test('verifying a vault also verifies its reports', async () => {
+test('verifying a vault also verifies its compliance reports', async () => {
   const { vault, keys } = await createGoodDay();
   const verify = async () =>
     (
@@ -67,7 +67,7 @@ test('verifying a vault also verifies its reports', async () => {
   expect(await verify()).toEqual(['REPORT_CHANGED', 'REPORT_FOREIGN', 'OBJECT_UNCITED']);
 });
 
-test('the scheduled report step stores each report under a new key, and reads only what its role may', async () => {
+test('each scheduled compliance report gets a new object key, and needs only its IAM role’s read access', async () => {
   const { vault, second, keys, registry, setHour } = await createGoodDay();
   const forbidden: string[] = [];
   const watch = (watched: MemoryVault, patterns: readonly string[]) => {

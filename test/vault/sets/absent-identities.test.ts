@@ -33,7 +33,7 @@ const manifestOf = async (seq: number) => {
 };
 
 describe('a backup whose identities could not be fetched', () => {
-  test('a backup without its identities finishes with its order verified, and records why they are missing', async () => {
+  test('a backup without node identities still finishes, and records why they are missing', async () => {
     await sealAt(1);
     const manifest = await manifestOf(1);
     expect(manifest.verdict.status).toBe('proven');
@@ -53,7 +53,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(report.sets[0]?.findings).toMatchObject([{ level: 'note', code: 'IDENTITIES_ABSENT' }]);
   });
 
-  test('a missing database fails verification: only identities may be absent', async () => {
+  test('a backup that lacks a database fails verification; only node identities may be absent', async () => {
     await sealAt(1);
     const asDatabase = { ...toyProtocol.roles, identities: { kind: 'database', holds: '', required: false } } as const;
     const lookupProtocol = () => ({ ...toyProtocol, roles: asDatabase });
@@ -61,7 +61,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(report.sets[0]?.findings.map(({ code }) => code)).toContain('COMPONENT_MISSING');
   });
 
-  test('a backup without identities refers to the last one that has them, however many lack them', async () => {
+  test('a backup without node identities points to the last backup that has them', async () => {
     await sealAt(1, { ...healthy, ...whole });
     await sealAt(2);
     await sealAt(3);
@@ -82,7 +82,7 @@ describe('a backup whose identities could not be fetched', () => {
     expect(later.sets.filter(({ keep }) => keep).map(({ set }) => set.seq)).toEqual([4]);
   });
 
-  test('after a lost response the step runs again, and the first stored result counts', async () => {
+  test('a backup step that is retried after a lost response keeps its first result', async () => {
     const run = buildToyRun(slot(1), WITH_IDENTITIES);
     const steps = createToySteps({ vault, keys }, run);
     await steps.claim();

@@ -111,7 +111,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
   });
 
-  test('retention signs the tombstone before the first deletion, and deletes a snapshot before its reference', async () => {
+  test('retention records the expiry first, then deletes the RDS snapshot, then its metadata', async () => {
     const { rds, vault, plan, ports } = await withSets(at(1), at(2));
     const seen: [boolean, number][] = [];
     const references = () => [...vault.objects.keys()].filter((key) => key.endsWith('.snapshot.json')).length;
@@ -149,7 +149,7 @@ describe('retention of backups with RDS snapshots', () => {
     }
   });
 
-  test('a snapshot that RDS will not delete now is left to the next retention run, with its reference', async () => {
+  test('a snapshot that RDS refuses to delete is retried by the next retention run', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2));
     rds.onCall(({ action }) =>
       action === 'DeleteDBSnapshot' ? { code: 'InvalidDBSnapshotState', status: 400 } : undefined,
@@ -184,13 +184,13 @@ describe('retention of backups with RDS snapshots', () => {
     expect(made.ids()).toHaveLength(2);
   });
 
-  test('retention keeps a backup with snapshots where RDS is out of reach, and says why', async () => {
+  test('retention without access to RDS keeps backups that have RDS snapshots, and says why', async () => {
     const { plan } = await withSets(at(1), at(2));
     const { sets } = await plan(1, false);
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('snapshots in RDS')] });
   });
 
-  test('retention keeps a backup that a restore or restore test uses, until it is released or the hold expires', async () => {
+  test('retention keeps a backup that a restore is using, until it is released or the protection expires', async () => {
     const { vault, plan } = await withSets(at(1), at(2));
     const kept = async () => (await plan(1)).sets.find(({ set }) => set.seq === 1);
     const by = 'restore of toy-1';

@@ -97,7 +97,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
   });
 
-  test('the next run continues after an interruption before or after a deletion', async () => {
+  test('an interrupted deletion of volume snapshots is completed by the next retention run', async () => {
     for (const isDone of [false, true]) {
       const { vault, plan, ports, slots } = await withSets(1, 2);
       const remove = async (volume: ManagedVolumeSnapshot) => {
@@ -143,7 +143,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(sets.map(({ keep }) => keep)).toEqual([true, true]);
   });
 
-  test('keeps the last dump if nobody can tell whether the snapshot of a newer backup exists', async () => {
+  test('retention keeps the last dump if it cannot confirm that a newer backup’s snapshot exists', async () => {
     const { capture, plan } = fixture();
     await capture(1, true, true);
     await capture(2);
@@ -151,7 +151,7 @@ describe('retention of backups with volume snapshots', () => {
     expect((await plan(1, false)).sets[1]).toMatchObject({ keep: true, reasons: ['the newest whole backup'] });
   });
 
-  test('the second vault keeps its last dump once the first has missed a snapshot', async () => {
+  test('the off-site vault keeps its last dump once a newer backup’s volume snapshot is found missing', async () => {
     const { vault, capture, cluster, plan, ports } = fixture();
     await capture(1, true, true);
     await capture(2);
@@ -168,13 +168,13 @@ describe('retention of backups with volume snapshots', () => {
     expect(await isKept()).toBe(true);
   });
 
-  test('keeps a backup whose cluster the config does not name any more, and says why', async () => {
+  test('retention keeps a backup whose Kubernetes cluster is no longer in the config, and says why', async () => {
     const { plan } = await withSets(1, 2);
     const { sets } = await plan(1, false);
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('a snapshot of a volume')] });
   });
 
-  test('keeps a backup whose volumes were moved, and does not take it for damaged', async () => {
+  test('retention keeps a backup whose volumes were moved, and does not report it as damaged', async () => {
     const { plan, places } = await withSets(1, 2);
     places.splice(0, 1, 'elsewhere');
     const { sets, damaged } = await plan(1);

@@ -51,7 +51,7 @@ describe('retention of a node', () => {
     });
   });
 
-  test('retention keeps a backup that a restore test started to use after the plan was made', async () => {
+  test('retention keeps a backup that a restore test starts to use just before its deletion', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const plan = await planRetention(question(vault, 1));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore test', until: at(10, 0) }, ports(vault));
@@ -60,7 +60,7 @@ describe('retention of a node', () => {
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);
   });
 
-  test('a clock that jumps ahead ends no backup’s protection from deletion until a week of backups confirms it', async () => {
+  test('a forward clock jump ends no backup’s deletion protection until a week of backups confirms it', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
     const isKeptOn = async (day: number) => (await planRetention(question(vault, 1, at(day, 0)))).sets.at(-1)?.keep;
@@ -72,7 +72,7 @@ describe('retention of a node', () => {
     expect(await isKeptOn(373)).toBe(false);
   });
 
-  test('a backup is no longer protected from deletion once its hold is released, even after a long pause', async () => {
+  test('a backup’s deletion protection ends once it is released, even after a long pause', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     for (const until of [at(10, 0), at(9, 0)])
       await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until }, ports(vault));
@@ -116,14 +116,14 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('proven');
   });
 
-  test('retention keeps an intact backup that the policy keeps, even if it has a tombstone', async () => {
+  test('retention keeps an intact backup that the policy wants, even if it was marked as expired', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const sparing = { remove: async () => false, sweepUnfinished: async () => 0 };
     await applyRetention(await planRetention(question(vault, 1)), { ...ports(vault), janitor: sparing });
     expect((await applyRetention(await planRetention(question(vault, 2)), ports(vault))).bytes).toBe(0);
   });
 
-  test('retention never treats damage as expiry', async () => {
+  test('retention never mistakes a damaged backup for an expired one', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     const lost = [...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '';
     await vault.remove(lost);
@@ -150,7 +150,7 @@ describe('retention of a node', () => {
     ]);
   });
 
-  test('retention continues after a lost key, and keeps what that key signed until it is trusted', async () => {
+  test('after a signing key is lost, retention continues but keeps the backups that it signed', async () => {
     const lost = generateKeys();
     const vault = new MemoryVault();
     for (const hour of [0, 4]) await runToyBackup({ vault, keys: lost, now: () => at(1, hour) }, toSlot(at(1, hour)));
@@ -179,13 +179,13 @@ describe('retention of a node', () => {
     expect(other).toBeUndefined();
   });
 
-  test('retention deletes nothing of a chain that is damaged', async () => {
+  test('retention deletes nothing from a damaged history of chain backups', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     vault.objects.delete('sets/toy-1/manifests/00000001.json');
     await expect(planRetention(question(vault, 1))).rejects.toThrow(RetentionRefused);
   });
 
-  test('retention removes a failed attempt’s files after a day, and keeps its receipts', async () => {
+  test('retention removes a failed backup’s dumps after a day, and keeps their metadata', async () => {
     const vault = await vaultWith(at(1, 0));
     const steps = createToySteps({ vault, keys, now: () => at(2, 0) }, buildToyRun('broken-off', { reason: 'manual' }));
     await steps.claim();

@@ -86,7 +86,7 @@ describe('the lease on a scheduled run', () => {
     expect(await setsIn(vault)).toMatchObject([{ slot: SLOT, fence: 2 }]);
   });
 
-  test('a finished run is recognized even after its leases are deleted', async () => {
+  test('a finished backup is not repeated even after its lock files are deleted', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, 'before');
     await runToyBackup({ vault, keys }, SLOT);
@@ -94,7 +94,7 @@ describe('the lease on a scheduled run', () => {
     expect(await runToyBackup({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/2' });
   });
 
-  test('after leases are deleted, the new fencing token is higher than any stored one', async () => {
+  test('after lock files are deleted, a new backup attempt still gets a higher fencing token', async () => {
     const vault = new MemoryVault();
     const first = createToySteps({ vault, keys }, buildToyRun(SLOT));
     await first.claim('first');
@@ -107,7 +107,7 @@ describe('the lease on a scheduled run', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('a run ignores a lease for another scheduled time, and an older version of its own', async () => {
+  test('a backup’s lock file is rejected if it was copied from another run, or replayed', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     await runToyBackup({ vault, keys }, 'other');
@@ -118,7 +118,7 @@ describe('the lease on a scheduled run', () => {
     }
   });
 
-  test('a run is not taken over while its lease is valid, but is once it has expired', async () => {
+  test('another process takes over a backup only after its lock has expired', async () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
     const fixture = { vault, keys, now: () => now };
@@ -128,7 +128,7 @@ describe('the lease on a scheduled run', () => {
     expect(await createToySteps(fixture, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'taken', fence: 2 });
   });
 
-  test('a run keeps its lease while it keeps writing', async () => {
+  test('a running backup keeps its lock as long as it keeps writing', async () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
     const steps = createToySteps({ vault, keys, now: () => now }, buildToyRun(SLOT));
@@ -183,12 +183,12 @@ describe('the order check', () => {
     return { steps, ticket, components: buildToyRun(SLOT).components };
   };
 
-  test('a component cannot start before its predecessor has ended, even if the workflow asks', async () => {
+  test('a database’s dump cannot start before the previous one has ended, even if the workflow asks', async () => {
     const { steps, ...asked } = await claimed();
     await expect(startCapture(asked, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
   });
 
-  test('a component cannot start early even if the given list of predecessors is incomplete', async () => {
+  test('a database’s dump cannot start out of order even if the caller omits its dependencies', async () => {
     const { steps, ticket, components } = await claimed();
     const alone = { ticket, components: components.filter(({ component }) => component === 'ledger') };
     await expect(startCapture(alone, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
@@ -196,14 +196,14 @@ describe('the order check', () => {
 });
 
 describe('finishing a backup', () => {
-  test('simultaneous runs for two scheduled times form one manifest chain', async () => {
+  test('simultaneous backups for two scheduled times form one unbroken hash chain of manifests', async () => {
     const vault = new MemoryVault();
     await Promise.all(Array.from({ length: 8 }, (_, n) => runToyBackup({ vault, keys }, `slot-${n}`)));
     expect((await setsIn(vault)).map(({ seq }) => seq)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
     expect(await status(vault)).toBe('proven');
   });
 
-  test('a backup is refused if its components started too far apart', async () => {
+  test('a backup is refused if its database dumps started too far apart', async () => {
     const vault = new MemoryVault();
     let hour = 0;
     const fixture = { vault, keys, now: () => new Date(Date.UTC(2026, 10, 1, 0, hour)) };

@@ -55,7 +55,7 @@ describe.each([
   ['verify', false],
   ['verify --deep', true],
 ] as const)('%s of a backup of snapshots', (_, deep) => {
-  test('a backup of snapshots verifies from the vault alone, and says what was not checked', async () => {
+  test('a backup of RDS snapshots verifies without calling RDS, and says what was not checked', async () => {
     const { status, sets } = await proved(deep);
     expect({ status, comparisons: sets[0]?.comparisons }).toEqual({ status: 'proven', comparisons: [] });
     expect(sets[0]?.findings.map(({ level, code, about }) => ({ level, code, about }))).toEqual([
@@ -64,7 +64,7 @@ describe.each([
     ]);
   });
 
-  test('verify detects any change to a stored snapshot reference', async () => {
+  test('verify detects any change to the stored metadata of an RDS snapshot', async () => {
     const whole = vault.objects.get(REFERENCE) ?? Buffer.of();
     for (const at of [0, Math.floor(whole.length / 2), whole.length - 1]) {
       vault.objects.set(
@@ -77,7 +77,7 @@ describe.each([
     expect((await proved(deep)).status).toBe('violated');
   });
 
-  test('verify refuses a signed reference to another component’s snapshot', async () => {
+  test('verify refuses correctly signed metadata that points to another backup’s RDS snapshot', async () => {
     vault = new MemoryVault();
     await sealed((handle) => JSON.stringify({ ...JSON.parse(handle), slot: 'another' }));
     const { status, sets } = await proved(deep);
@@ -94,7 +94,7 @@ describe('a backup whose components share one snapshot', () => {
   });
 
   test.each([false, true])(
-    'components that share one snapshot verify by the positions recorded at the time (deep: %s)',
+    'databases that share one RDS snapshot verify by the ledger offsets recorded with it (deep: %s)',
     async (deep) => {
       vault = new MemoryVault();
       await sealed(toApp, positions(7, 7));
@@ -105,7 +105,7 @@ describe('a backup whose components share one snapshot', () => {
     },
   );
 
-  test('a shared snapshot is not stored if its positions show a fork, and needs positions if the sources differ', async () => {
+  test('databases in one snapshot fail verification if their offsets are inconsistent or missing', async () => {
     vault = new MemoryVault();
     await expect(sealed(toApp, positions(8, 7))).rejects.toMatchObject({ name: 'OrderViolated' });
     vault = new MemoryVault();
@@ -136,7 +136,7 @@ describe('the verdict', () => {
     ],
   ) => evaluateInvariants({ laws: [law, second], sameIdentity: [], readings, order }).status;
 
-  test('consistency with a snapshot is judged by the backup order, and is unknown without it', () => {
+  test('snapshots count as consistent only if they were taken in the required order', () => {
     for (const readings of [
       [snapshot('app'), snapshot('ledger')],
       [dump('app', 'seen', 9), snapshot('ledger')],
@@ -148,7 +148,7 @@ describe('the verdict', () => {
     }
   });
 
-  test('two dumps are compared by their ledger positions, even if the backup also has a snapshot', () => {
+  test('two dumps are compared by their ledger offsets, even if the backup also has a snapshot', () => {
     expect(verdict([dump('app', 'seen', 9), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('violated');
     expect(verdict([dump('app', 'seen', 8), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('proven');
     const unread = { component: 'app', role: 'app', reading: { status: 'unknown', reason: 'a schema' } as const };

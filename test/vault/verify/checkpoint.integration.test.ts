@@ -144,7 +144,7 @@ describe('verifying from a checkpoint', () => {
   });
 });
 
-test('a backup that expired after the checkpoint is checked against its tombstone', async () => {
+test('verifying from a checkpoint checks the deletion record of a backup that has expired since', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(fixture, slot);
   const own = createMemoryCheckpoints();

@@ -45,7 +45,7 @@ describe('verify --deep', () => {
   test.each([
     ['a protocol that is not known here', registered],
     ['contents that cannot be read here', () => toyProtocol],
-  ])('verify --deep of %s checks at least the bytes', async (_, lookupProtocol) => {
+  ])('verify --deep of %s checks at least the stored files’ checksums', async (_, lookupProtocol) => {
     const vault = await oneSet();
     const whole = await proveWith(vault, lookupProtocol);
     expect(whole.status).toBe('unknown');
@@ -69,14 +69,14 @@ describe('verify --deep', () => {
     expect(sets[0]?.findings.filter(({ code }) => code === 'BYTES_CHANGED')).toHaveLength(2);
   });
 
-  test('a backup whose ledger positions could not be read when it was made stays unverified', async () => {
+  test('a backup stays unverified if its ledger offsets could not be read when it was made', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     expect((await proveWith(vault, () => knowing)).status).toBe('unknown');
   });
 });
 
 describe('the verdict that a manifest states', () => {
-  test('a manifest’s stated verdict may be worded differently, but must match the computed one', async () => {
+  test('verify recomputes a manifest’s consistency result, and tolerates only differences in wording', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     const manifest = await readManifest(vault, 'toy-1', 1);
     if (manifest?.value.verdict.status !== 'unknown') throw new Error('the toy is unknown');

@@ -39,7 +39,7 @@ test.each([0, 50, 200_000])('a connection that breaks after %d bytes is not repo
   expect(outcomes).toEqual([]);
 });
 
-test('a backup counts as read only if all its files are, and a key’s recipient is recorded', async () => {
+test('a backup is recorded as verified only if all its files were read', async () => {
   const vault = new MemoryVault();
   const { node } = buildToyRun('first');
   await runToyBackup({ vault, keys: generateKeys() }, 'first');
@@ -56,7 +56,7 @@ test('a backup counts as read only if all its files are, and a key’s recipient
   );
 });
 
-test('consecutive chain files are recorded as one block range', async () => {
+test('verified consecutive block files are recorded as one block range', async () => {
   const checks = ['0-9', '20-29', '10-19', '40-49'].map(
     (blocks): FileCheck => ({ file: `chain/one/slot-block-${blocks}.rlp.gz`, outcome: 'whole' }),
   );

@@ -290,13 +290,13 @@ test.each(UNSIGNED)('verify checks unsigned files too: %s', async (_, key, value
 });
 
 describe('documents signed by someone who has the signing key', () => {
-  test('correctly signed documents verify if their content is true', async () => {
+  test('correctly signed metadata verifies if it matches the vault’s contents', async () => {
     const report = await prove(fixture.vault);
     expect([codes(report), report.status]).toEqual([[], 'proven']);
     expect(checkpoints.kept?.logs).toMatchObject([{ kind: 'chain', files: 3 }]);
   });
 
-  test('correctly signed documents verify even if the config cannot be read', async () => {
+  test('correctly signed metadata verifies even if the config cannot be read', async () => {
     const events: ProgressEvent[] = [];
     const { status } = await prove(fixture.vault, () => void parseConfig('ledgerhold.yaml', 'not a config'), events);
     const warnings = events.filter(({ type }) => type === 'warning').map(({ message }) => message);
@@ -304,7 +304,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(warnings).toEqual([expect.stringContaining('seals are not checked')]);
   });
 
-  test.each(OF_A_CHAIN)('verify detects a forged document in the vault and at a member: %s', async (_, tell, code) => {
+  test.each(OF_A_CHAIN)('verify detects forged metadata, also in a member’s bucket: %s', async (_, tell, code) => {
     const vault = await changed(tell);
     for (const place of [vault, await createMemberCopy(vault)]) {
       const report = await prove(place);
@@ -312,7 +312,7 @@ describe('documents signed by someone who has the signing key', () => {
     }
   });
 
-  test.each(OF_SETS)('verify detects a forged document in the vault: %s', async (_, tell, code) => {
+  test.each(OF_SETS)('verify detects forged metadata in the vault: %s', async (_, tell, code) => {
     const report = await prove(await changed(tell));
     expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
   });
@@ -322,7 +322,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(codes(report)).toEqual([]);
   });
 
-  test('verify reports since which manifest a validator has been left out, without failing', async () => {
+  test('verify notes since when a validator no longer confirms the chain’s backups, without failing', async () => {
     const vault = await changed(
       saying<ChainAgreement>(
         agreement,
@@ -339,7 +339,7 @@ describe('documents signed by someone who has the signing key', () => {
   });
 });
 
-test('a node without manifests or leases is unknown if a restore test’s record refers to one', async () => {
+test('verification is inconclusive if a restore test’s record names a backup that has vanished', async () => {
   const vault = await changed((objects) => {
     for (const key of objects.keys()) if (/^(leases|sets)\/toy-1\/(slot|manifests)/.test(key)) objects.delete(key);
   });
@@ -359,7 +359,7 @@ test.each([
   ['of this backup lets it expire', {}, 'proven'],
   ['of another network does not', { network: 'other' }, 'violated'],
   ['of a newer format may', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
-])('verify judges an expired backup by its tombstone: one %s', async (_, change, status) => {
+])('verify checks an expired backup’s deletion record: one %s', async (_, change, status) => {
   const vault = await changed(() => {});
   const removed = parseStoredJson<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
   await putSigned(vault, fixture.keys.signer, getTombstoneKey('toy-1', 1), {
@@ -414,7 +414,7 @@ describe('the record of a restore', () => {
 });
 
 test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
-  'a stray file far beyond the manifests of %s is reported as one gap',
+  'a stray manifest of %s with a huge number is reported as one gap, not millions',
   async (log) => {
     const vault = await changed((objects) => objects.set(`${log}/manifests/99999999.json`, Buffer.of()));
     const report = await prove(vault);
@@ -423,14 +423,14 @@ test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])(
 );
 
 describe('a vault of a newer format', () => {
-  test('a vault whose layout is not version 1 is reported as unknown', async () => {
+  test('verification is inconclusive for a vault whose format version is not 1', async () => {
     const vault = await changed((objects) => {
       objects.set('format.json', Buffer.from('{"format":"ledgerhold/vault/2","network":"acme"}'));
     });
     expect(await prove(vault)).toMatchObject({ status: 'unknown', sets: [], findings: [{ code: 'FORMAT_UNKNOWN' }] });
   });
 
-  test('a vault continued in a newer format is unknown, and its version 1 part is verified', async () => {
+  test('verify checks the version 1 part of a vault with a newer format, and is inconclusive overall', async () => {
     const vault = await changed((objects) => {
       objects.set('format-2.json', Buffer.from('{"from":"2027-01-01"}'));
     });

@@ -49,7 +49,7 @@ describe('the history of a chain', () => {
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
   });
 
-  test('one flipped bit in any object of a chain’s history except leases fails verification', async () => {
+  test('a flipped bit in any file of a chain backup, except lock files, fails verification', async () => {
     for (const [key, bytes] of fixture.vault.objects) {
       const at = Math.floor(bytes.length / 2);
       const vault = changed((objects) => {
@@ -61,7 +61,7 @@ describe('the history of a chain', () => {
     }
   });
 
-  test('any missing object of a chain’s history, except a lease, is detected', async () => {
+  test('verify detects any missing file of a chain backup, except a lock file', async () => {
     for (const key of fixture.vault.objects.keys()) {
       // The newest lease may be gone: leases prove nothing.
       if (key.startsWith('leases/')) continue;
@@ -74,7 +74,7 @@ describe('the history of a chain', () => {
   test.each([
     ['two files', '.rlp', 'BYTES_CHANGED'],
     ['two records', '.rlp.json', 'RECORD_CHANGED'],
-  ])('swapping %s is detected', async (_, ending, code) => {
+  ])('verify detects swapping %s of a chain backup', async (_, ending, code) => {
     const vault = changed((objects) => {
       const [one = '', other = ''] = [...objects.keys()].filter((key) => key.endsWith(ending));
       const bytes = objects.get(one) ?? new Uint8Array();
@@ -84,7 +84,7 @@ describe('the history of a chain', () => {
     expect(codes(await prove(vault)).some((each) => [code, 'ARTIFACT_CUT'].includes(each))).toBe(true);
   });
 
-  test('deleted newest manifests are detected by comparing with the known head', async () => {
+  test('verify detects deleted newest manifests when given the expected latest digest', async () => {
     const { heads } = await prove(fixture.vault);
     const vault = changed((objects) => {
       for (const key of objects.keys()) if (key.includes('/00000003')) objects.delete(key);
@@ -121,7 +121,7 @@ describe('the history of a chain', () => {
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
 
-  test('blocks are read in the order in which their files were last added', async () => {
+  test('if two files have the same blocks, verify reads the later backup’s file last', async () => {
     const middle = await record('two-block-4-7');
     const last = await record('two-block-8-11');
     const left = await record('one-block-4-7');

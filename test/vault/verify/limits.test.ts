@@ -39,13 +39,13 @@ test.each<[string, Partial<VerifyOptions>, string[]]>([
   expect((await limits(more)).skipped).toEqual(skipped);
 });
 
-test('verify says that it does not read the changes of a Core Lightning node', async () => {
+test('verify says that it skips a Core Lightning node’s replicated changes', async () => {
   const vault = TimedVault.of(fixture.vault);
   vault.objects.set(getLightningKey('shop', 1), Buffer.from('damaged'));
   expect((await limits({ vault })).skipped).toContain('LIGHTNING');
 });
 
-test('verify says what it could not check itself', async () => {
+test('verify lists the claims in a vault that it cannot check independently', async () => {
   expect((await limits()).claimed).toEqual(['DATES', 'CONTENTS', 'NOTES', 'ACTS', 'VALIDATORS', 'RUNS']);
 });
 

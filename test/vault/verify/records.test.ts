@@ -66,12 +66,12 @@ describe('verify reads the records of a ledger’s own commands', () => {
     return stored;
   };
 
-  test('unchanged records of a ledger’s own commands verify', async () => {
+  test('untouched Splice data snapshots and Canton key rotation records pass verification', async () => {
     expect(await codes()).toEqual([]);
     expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY', 'NO_PUBLIC_KEY']);
   });
 
-  test('verify says so if it has not read the snapshots', async () => {
+  test('verify says so if it has skipped the Splice data snapshots', async () => {
     expect((await prove()).skipped).toEqual([]);
     expect((await prove({ newest: true })).skipped).toMatchObject([{ code: 'RECORDS' }]);
   });
@@ -97,7 +97,7 @@ describe('verify reads the records of a ledger’s own commands', () => {
     ['a record under a later time', () => move(RECORD.slice(0, -5), RECORD.replace('1.json', '2')), 'LINK_FOREIGN'],
     ['keys that were changed', edit(SEEN, { keys: { participant: ['1220'] } }), 'SIGNATURE_MISSING'],
     ['keys under another slot', () => move(SEEN.slice(0, -5), SEEN.replace('slot.json', 'other')), 'LINK_FOREIGN'],
-  ])('verify finds %s', async (_, harm, code) => {
+  ])('verifying stored Splice and Canton records detects %s', async (_, harm, code) => {
     harm();
     expect(await codes()).toContain(code);
   });

@@ -39,7 +39,7 @@ describe('verify', () => {
     expect((await prove(vault, undefined)).status).toBe('unknown');
   });
 
-  test('verify refuses signatures by a key that the given key has not endorsed', async () => {
+  test('verify refuses signatures by a key that the trusted key has not vouched for', async () => {
     const { vault } = await threeSets();
     const report = await prove(vault, generateKeys());
     expect(report.status).toBe('violated');
@@ -76,7 +76,7 @@ describe('verify', () => {
     }
   });
 
-  test('verify finds any removed file except the newest lease; a removed newest manifest needs a known head', async () => {
+  test('given the latest manifest’s digest, verify detects any deleted file except the newest lock file', async () => {
     const { vault, keys } = await threeSets();
     const head = (await prove(vault, keys)).heads[0]?.sha256 ?? '';
     for (const [key, body] of [...vault.objects]) {
@@ -90,7 +90,7 @@ describe('verify', () => {
     expect((await prove(vault, keys, { expectHead: head })).status).toBe('proven');
   });
 
-  test('verify fails if the newest manifest is missing while a lease refers to it', async () => {
+  test('verify does not pass if the newest manifest is missing although its run has finished', async () => {
     const { vault, keys } = await threeSets();
     vault.objects.delete('sets/toy-1/manifests/00000003.json');
     const report = await prove(vault, keys);
@@ -134,7 +134,7 @@ describe('verify', () => {
     expect(codes(report)).toEqual(expect.arrayContaining(['ORDER_VIOLATED', 'VERDICT_WRONG']));
   });
 
-  test('inconsistent ledger positions fail verification, whatever order the receipts claim', async () => {
+  test('inconsistent ledger offsets fail verification, even if the recorded dump order is right', async () => {
     const fixture = { vault: new MemoryVault(), keys: generateKeys() };
     const forked = { app: buildReading('app', 'seen', 8), ledger: buildReading('ledger', 'end', 7) };
     await runToyBackup({ ...fixture, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
@@ -143,7 +143,7 @@ describe('verify', () => {
     expect(codes(report)).toContain('POSITIONS_VIOLATED');
   });
 
-  test('a structure-only check does not detect changed bytes', async () => {
+  test('structure-only verification does not detect changed bytes in a dump', async () => {
     const { vault, keys } = await threeSets();
     const [key] = [...vault.objects.keys()].filter((each) => each.endsWith('app.bin'));
     const body = vault.objects.get(key ?? '') ?? new Uint8Array();

@@ -117,7 +117,7 @@ describe('a block rebuilt from its JSON', () => {
     ['a type of transaction that is not known', { transactions: [{ type: '0x7e' }] }],
     ['a later field of the header without those before it', { blobGasUsed: '0x0' }],
     ['a hash that is none', { hash: '0x12' }],
-  ])('a JSON block is refused for %s', async (_, changed) => {
+  ])('a block from JSON-RPC is refused for %s', async (_, changed) => {
     const { json } = await oneOf({});
     const named = expect.objectContaining({ name: 'BlockNotRebuilt' });
     expect(() => rebuild({ ...json, ...changed }, [])).toThrow(named as unknown as Error);

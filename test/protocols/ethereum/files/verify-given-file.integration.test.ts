@@ -59,7 +59,7 @@ describe('an era archive', () => {
     ['that is cut', (bytes: Buffer) => bytes.subarray(0, -9), 'the archive ends after'],
     ['with bytes behind it', (bytes: Buffer) => Buffer.concat([bytes, bytes]), 'bytes follow the index'],
     ['with an empty record of receipts', (bytes: Buffer) => withRecord(bytes, 8, 5), 'receipts without a header'],
-  ])('%s is reported as damaged', async (_what, change, text) => {
+  ])('an era archive %s is reported as damaged', async (_what, change, text) => {
     const { name, bytes } = archive('.era1');
     expect(problems(await verify(name, change(bytes)))).toContain(text);
   });
@@ -81,7 +81,7 @@ describe('an archive with a record that era1 and ere do not have', () => {
     ],
     ['and nothing else', () => Buffer.concat([version, Buffer.alloc(4000, 0x5c)]), 'type 0x5c5c with 0x5c5c in its'],
     ['and the blocks of another form', () => ofOtherHeaders(archive('.era1').bytes), 'a record of type 0x0301'],
-  ])('%s is reported as another format', async (_where, make, text) => {
+  ])('an era archive with unknown records is reported as an unsupported format (%s)', async (_where, make, text) => {
     const verified = verify('a.era1', make());
     await expect(verified).rejects.toThrow(OtherForm);
     await expect(verified).rejects.toThrow(text);
@@ -130,14 +130,14 @@ describe('a tar archive', () => {
     ['in gzip', gzipSync, 'gzip'],
     ['in zstd', zstdCompressSync, 'zstd'],
     ['in bzip2', bzip2, 'bzip2'],
-  ])('%s gives a report for each of its files', async (_how, compress, compression) => {
+  ])('each block file in a tar archive (%s) gets its own report', async (_how, compress, compression) => {
     expect(await verify('a.tar', compress(writeTar(two())))).toMatchObject([
       { file: 'a.tar/chain/2.rlp', compression, first: { number: 3 }, last: { number: 5 }, problems: [] },
       { file: 'a.tar/chain/1.rlp.gz', compression: 'gzip', first: { number: 0 }, last: { number: 2 }, problems: [] },
     ]);
   });
 
-  test('an archive is checked against its checksum list', async () => {
+  test('an archive of block files is checked against its checksum list', async () => {
     const [, second, first] = two() as [TarEntry, TarEntry, TarEntry];
     const sums = [first, second].map(({ bytes }) => `0x${sha256(bytes)}`);
     const list = (lines: readonly string[]): TarEntry => ({
@@ -155,7 +155,7 @@ describe('a tar archive', () => {
     );
   });
 
-  test('an archive from the system’s tar is read, with long names', async () => {
+  test('an archive made by the system’s tar can be read, including long file names', async () => {
     const name = `${'long-'.repeat(40)}.rlp`;
     writeFileSync(join(folder, name), blocks(0, 6));
     for (const format of ['gnu', 'pax', 'ustar']) {
@@ -216,7 +216,7 @@ describe('a file in bzip2', () => {
     }
   });
 
-  test('a bzip2 file may have several streams, but no empty one', async () => {
+  test('a bzip2 file with several streams verifies, unless one is empty', async () => {
     const one = bzip2(blocks(0, 3));
     const other = bzip2(blocks(3, 6));
     const empty = bzip2(Buffer.of());

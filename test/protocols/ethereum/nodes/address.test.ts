@@ -14,7 +14,7 @@ describe('the address of a node', () => {
     ],
     ['a password with a colon', 'http://app:a:b@127.0.0.1:8545', 'http://127.0.0.1:8545', 'app:a:b'],
     ['a password alone', 'http://:token@127.0.0.1', 'http://127.0.0.1', ':token'],
-  ])('a node’s URL is called without %s, which go into the header', (_, url, called, credentials) => {
+  ])('credentials in a node’s URL (%s) are sent in a header instead', (_, url, called, credentials) => {
     expect(toRpcEndpoint({ name: 'n', url })).toEqual({ name: 'n', url: called, authorization: basic(credentials) });
   });
 
@@ -30,7 +30,7 @@ describe('the address of a node', () => {
     ['a token that would be two headers', 'http://127.0.0.1', { bearer: 'sentinel\r\nx: y' }, 'its token'],
     ['a % that is none', 'http://app:sentinel%@127.0.0.1', undefined, '%25'],
     ['a password that ends the host', 'http://app:senti#nel@127.0.0.1', undefined, '%25'],
-  ])('a node’s URL with %s is refused, and not shown', (_, url, auth, problem) => {
+  ])('invalid credentials for a node (%s) are refused, and not printed', (_, url, auth, problem) => {
     let refused: unknown;
     try {
       toRpcEndpoint({ name: 'bank-b', url, ...(auth && { auth }) });

@@ -40,7 +40,7 @@ const asked = (monitor: ChainNode, validators: readonly ChainNode[], more: Parti
 });
 
 describe('agreeing with the validators on the last block to export', () => {
-  test('the export ends at the monitor node’s height if all nodes agree, and records each answer', async () => {
+  test('a block export ends at the source node’s height if all validators agree', async () => {
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), [node('a', 100), node('b', 120)]));
     expect(evidence).toMatchObject({ end: { number: 100, hash: hash(0, 100) }, rule: 'all', monitor: 'm' });
     expect(evidence.answers).toMatchObject([
@@ -49,27 +49,27 @@ describe('agreeing with the validators on the last block to export', () => {
     ]);
   });
 
-  test('the export ends at the chain’s final block, and never goes beyond the requested one', async () => {
+  test('a block export stops at the finalized block, or at the requested block if earlier', async () => {
     const final = { ...node('m', 100), fetchFinalized: async () => 64 };
     expect((await findHighestAgreedBlock(0, 1e9, asked(final, [node('a', 100)]))).end.number).toBe(64);
     expect((await findHighestAgreedBlock(0, 10, asked(final, [node('a', 100)]))).end.number).toBe(10);
   });
 
-  test('the export ends at the highest block that all nodes share, and names the nodes that differ', async () => {
+  test('a block export ends at the highest block that all nodes share, naming those that differ', async () => {
     const validators = [node('a', 10_000), node('b', 10_000, 5_001, 7), node('c', 9_990)];
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 10_000), validators));
     expect(evidence.end.number).toBe(5_000);
     expect(evidence.rounds).toBeLessThanOrEqual(40);
   });
 
-  test('finding the common block of seven validators that differ in the last 5,000 blocks takes at most 40 rounds', async () => {
+  test('finding the last common block of seven forked validators takes at most 40 request rounds', async () => {
     const validators = Array.from({ length: 7 }, (_, n) => node(`v${n}`, 1_000_000, 1_000_000 - 5_000 + n * 13, n + 1));
     const evidence = await findHighestAgreedBlock(0, 1e9, asked(node('m', 1_000_000), validators));
     expect(evidence.end.number).toBe(994_999);
     expect(evidence.rounds).toBeLessThanOrEqual(40);
   });
 
-  test('a validator that is silent, down or on another chain stalls the export at once, and is reported', async () => {
+  test('a validator that is silent, down or on another chain stops the block export at once', async () => {
     for (const [odd, words] of [
       [silent('quiet'), 'quiet no answer within 50 ms'],
       [failing('broken'), 'broken NodeUnavailable'],
@@ -83,7 +83,7 @@ describe('agreeing with the validators on the last block to export', () => {
     }
   });
 
-  test('if some validators may be missing, the others agree on a block, and the missing ones are recorded', async () => {
+  test('if the config tolerates unreachable validators, the block export continues and records them', async () => {
     const validators = [node('a', 100), node('b', 100), silent('quiet'), node('stranger', 100, 0, 9)];
     const { end, answers } = await findHighestAgreedBlock(0, 1e9, asked(node('m', 100), validators, { rule: 2 }));
     expect(end.number).toBe(100);
@@ -91,13 +91,13 @@ describe('agreeing with the validators on the last block to export', () => {
     expect(words).toEqual(new Set(['a agrees', 'b agrees', 'quiet silent', 'stranger another chain']));
   });
 
-  test('the search for a common block stops at the lowest requested one, and reports each node’s answer', async () => {
+  test('the search for the validators’ last common block never goes below the requested start', async () => {
     const stalled = findHighestAgreedBlock(60, 1e9, asked(node('m', 100), [node('a', 100), node('fork', 100, 50, 3)]));
     const message = expect.stringContaining(`fork has ${hash(3, 60)} for block 60`);
     await expect(stalled).rejects.toMatchObject({ name: 'ConsensusStalled', message });
   });
 
-  test('a monitor node that is behind the backups is distinguished from a stalled chain', async () => {
+  test('an export source that lags behind the backups is not mistaken for a stalled chain', async () => {
     await expect(findHighestAgreedBlock(101, 1e9, asked(node('m', 100), [node('a', 200)]))).rejects.toMatchObject({
       name: 'NodeBehind',
     });

@@ -42,7 +42,7 @@ describe('reading blocks from a node', () => {
     ['quorum', 'quorum', 'debug_getBlockRlp'],
     ['besu', 'besu', 'debug_getRawBlock'],
     ['json-only', 'geth', 'eth_getBlockByNumber'],
-  ])('blocks of %s arrive complete and in order', async (dialect, client, method) => {
+  ])('a block export from %s returns every block in order', async (dialect, client, method) => {
     await using watched = await fixture({ dialect }, { client });
     expect(await read(watched)).toBe(COUNT);
     expect(new Set(batches(watched).map((batch) => batch.method))).toEqual(new Set([method]));
@@ -58,7 +58,7 @@ describe('reading blocks from a node', () => {
     expect(batches(watched)[0]?.method).toBe('debug_getBlockRlp');
   });
 
-  test('blocks from another client than configured are read, with a warning', async () => {
+  test('a block export warns, but continues, if the node runs another client than configured', async () => {
     await using watched = await fixture({ dialect: 'quorum' }, { client: 'besu' });
     expect(await read(watched)).toBe(COUNT);
     expect(watched.warnings).toEqual(['node-1 is quorum, but the config says besu']);
@@ -84,7 +84,7 @@ describe('reading blocks from a node', () => {
     expect(watched.pauses).toEqual([]);
   });
 
-  test('blocks arrive one by one, in the requested range', async () => {
+  test('a block export streams exactly the requested range, one block at a time', async () => {
     await using watched = await fixture();
     expect(await read(watched, 17, 17)).toBe(1);
     expect(await read(watched, 200, LAST)).toBe(100);
@@ -159,7 +159,7 @@ describe('reading blocks from a node', () => {
     return { state, node: openChainNode({ ...settings, http, pause: async () => {}, random: () => 0 }) };
   }
 
-  test('at most two block requests run at once, however slow the reader is', async () => {
+  test('at most two block requests run at once, however slowly the blocks are consumed', async () => {
     await using watched = await fixture();
     const { node, state } = seen(watched);
     let blocks = 0;
@@ -167,7 +167,7 @@ describe('reading blocks from a node', () => {
     expect({ blocks, most: state.most }).toEqual({ blocks: COUNT, most: 2 });
   });
 
-  test('block requests stop when the reader does', async () => {
+  test('block requests stop when the consumer stops reading', async () => {
     await using watched = await fixture({ silenceMs: 5_000 });
     const { node, state } = seen(watched);
     watched.fake.onRequest((before) => (before === 3 ? watched.fake.plan('silence') : undefined));
@@ -281,14 +281,14 @@ describe('a faulty node', () => {
 });
 
 describe('querying a node’s chain', () => {
-  test('a node’s head block is returned', async () => {
+  test('an Ethereum node’s head block is read over JSON-RPC', async () => {
     await using watched = await fixture();
     expect(await watched.node.fetchHead()).toBe(LAST);
     watched.fake.setHead(0);
     expect(await watched.node.fetchHead()).toBe(0);
   });
 
-  test.each<Dialect>(['geth', 'besu'])('a node’s last final block is returned, and none for %s', async (dialect) => {
+  test.each<Dialect>(['geth', 'besu'])('the finalized block is read from %s, if the node has one', async (dialect) => {
     await using watched = await fixture({ dialect });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
     watched.fake.setFinalized(0);
@@ -297,12 +297,12 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
-  test('no final block is returned if the node does not know the `finalized` tag', async () => {
+  test('a node that does not know the `finalized` tag has no finalized block', async () => {
     await using watched = await fixture({ dialect: 'quorum' });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('no final block is returned if only the `finalized` tag gives error -32603', async () => {
+  test('a node that answers only the `finalized` tag with error -32603 has no finalized block', async () => {
     await using watched = await fixture();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
@@ -318,13 +318,13 @@ describe('querying a node’s chain', () => {
     ]);
   });
 
-  test('no final block is returned if the node calls the `finalized` tag invalid', async () => {
+  test('a node that calls the `finalized` tag invalid has no finalized block', async () => {
     await using watched = await fixture();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
     expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
-  test('a failed query is not mistaken for a node without a final block', async () => {
+  test('a failed query is not mistaken for a node without a finalized block', async () => {
     await using watched = await fixture();
     const error = { code: -32603, message: 'internal error' };
     watched.fake.plan({ error }, { error });

@@ -28,7 +28,7 @@ describe('a genesis file', () => {
     alloc: {},
   };
 
-  test('a matching genesis file passes, however it writes numbers and names', () => {
+  test('a genesis file that matches the chain passes, however it spells numbers and names', () => {
     expect(findGenesisDifferences(genesis, block, keccak)).toEqual([]);
     const { extraData, gasLimit, ...rest } = genesis;
     expect(findGenesisDifferences({ ...rest, extradata: extraData, gaslimit: gasLimit }, block, keccak)).toEqual([]);

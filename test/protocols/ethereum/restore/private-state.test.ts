@@ -40,7 +40,7 @@ test.each([
   ['besu', ['--privacy-enabled=false'], { PRIVATE_CONFIG: 'tm.ipc' }, 'unset'],
   ['besu', ['--privacy-enabled'], {}, 'connected'],
 ] as const)(
-  'the Tessera link of %s with the arguments %j and the environment %j is detected as %s',
+  'the Tessera connection of %s with arguments %j and environment %j is detected as %s',
   (client, args, environment, link) => {
     expect(detectTesseraLinkSetting(client, args, environment)).toBe(link);
   },

@@ -29,7 +29,7 @@ const steps = (client: Client, files: readonly PlannedChainFile[], vault = '/vau
 const checked = (name: string) => `echo '${digest}  ${name}' | sha256sum --check --strict -`;
 
 describe('the commands of a restore by hand', () => {
-  test('geth imports plain and gzip files directly, one at a time, after init', () => {
+  test('a geth restore runs init, then imports plain and gzip files one at a time', () => {
     expect(steps('geth', [planned(0, 9, 'none'), planned(10, 19, 'gzip')])).toEqual([
       "geth --datadir '/my data' init genesis.json",
       checked('/vault/chain/c/one-block-0-9.rlp'),
@@ -39,7 +39,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('a file that the client cannot read is decompressed first, and removed before the next', () => {
+  test('a restore decompresses a block file that the client cannot read, and deletes it after import', () => {
     expect(steps('geth', [planned(0, 9, 'zstd')])).toEqual([
       "geth --datadir '/my data' init genesis.json",
       'mkdir -p /scratch',
@@ -50,7 +50,7 @@ describe('the commands of a restore by hand', () => {
     ]);
   });
 
-  test('Besu’s import commands have no init, name the genesis each time, and decompress gzip first', () => {
+  test('a Besu restore skips init, passes the genesis to each import, and decompresses gzip first', () => {
     expect(steps('besu', [planned(0, 9, 'gzip')])).toEqual([
       'mkdir -p /scratch',
       checked('/vault/chain/c/one-block-0-9.rlp.gz'),
@@ -78,7 +78,7 @@ describe('the commands of a restore by hand', () => {
   });
 });
 
-test('chain files are joined in order up to a size limit, and a larger one is imported alone', () => {
+test('small block files are merged for import up to a size limit; larger ones stay separate', () => {
   const files = [4, 5, 20, 3, 3].map((bytes, n) => planned(n, n, 'none', bytes));
   const batches = groupImportBatches(files, 10);
   expect(batches.map(({ files: joined }) => joined.map(({ start }) => start))).toEqual([[0, 1], [2], [3, 4]]);
@@ -88,7 +88,7 @@ test('chain files are joined in order up to a size limit, and a larger one is im
 describe('the genesis to import with', () => {
   const config = { chainId: 1, istanbulBlock: 0, isQuorum: true };
 
-  test('the import genesis has legacy IBFT’s block period where GoQuorum reads it, and is otherwise unchanged', () => {
+  test('a legacy IBFT import moves the genesis’s block period to where GoQuorum reads it', () => {
     const genesis = { nonce: '0x0', extraData: '0x00', config: { ...config, istanbul: { epoch: 50, policy: 1 } } };
     expect(convertLegacyIstanbulGenesisForImport(genesis, 2)).toEqual({
       changed: true,
@@ -107,14 +107,14 @@ describe('the genesis to import with', () => {
         transitions: [{ block: 9, algorithm: 'qbft' }],
       },
     ],
-  ])('an old network’s %s is moved to where GoQuorum reads it', (_, istanbul, engine) => {
+  ])('an old genesis file is converted to the format that GoQuorum reads: %s', (_, istanbul, engine) => {
     expect(convertLegacyIstanbulGenesisForImport({ config: { ...config, istanbul } })).toEqual({
       changed: true,
       genesis: { config: { ...config, ...engine } },
     });
   });
 
-  test('the import genesis keeps the genesis file’s existing rule transitions, sorted by block number', () => {
+  test('converting a genesis for import keeps its transitions, sorted by block number', () => {
     const early = { block: 3, contractsizelimit: 64 };
     const late = { block: 20, blockperiodseconds: 2 };
     const { genesis } = convertLegacyIstanbulGenesisForImport({
@@ -129,7 +129,7 @@ describe('the genesis to import with', () => {
     ['Clique', { config: { chainId: 1, clique: { period: 1 } } }],
     ['what has a period already', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
     ['what is no genesis', ['nothing']],
-  ])('the import leaves a genesis unchanged: %s', (_name, genesis) => {
+  ])('a chain import does not convert the genesis of %s', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });
 });
@@ -137,7 +137,7 @@ describe('the genesis to import with', () => {
 describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
-  test('the recorded legacy IBFT network gets the genesis that it was really restored with, or an equivalent', () => {
+  test('converting a legacy IBFT genesis gives the one that restored the real network, or an equivalent', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,

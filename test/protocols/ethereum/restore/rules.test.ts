@@ -38,7 +38,7 @@ describe('the rules that a genesis lacks', () => {
     ['an engine from a transition', { qbft: null, transitions: [{ block: 0, algorithm: 'QBFT' }] }, {}],
     ['Besu’s older name of a fork', { constantinopleFixBlock: 4 }, { petersburgBlock: 4 }],
     ['Besu’s defaults for Clique', { clique: {} }, { clique: { epochLength: 30_000, blockPeriodSeconds: 15 } }],
-  ])('a genesis file lacks no rule if the node only reports %s', (_, file, live) => {
+  ])('a genesis file matches the running node’s chain config despite %s', (_, file, live) => {
     expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([]);
   });
 
@@ -55,7 +55,7 @@ describe('the rules that a genesis lacks', () => {
     [{}, { qbft: { blockPeriodSeconds: 5 } }, 'qbft.blockperiodseconds 5'],
     [{}, { ibft2: {} }, 'ibft2'],
     [{}, { maxCodeSizeConfig: [{ block: 0, size: 64 }] }, 'maxcodesizeconfig'],
-  ])('genesis %j next to a node with %j lacks %s', (file, live, missing) => {
+  ])('genesis %j, compared with a running node’s config %j, is reported to lack %s', (file, live, missing) => {
     expect(findLiveRulesDifferingFromGenesis(genesis(file), reportedByQuorum(live))).toEqual([missing]);
   });
 });
@@ -68,7 +68,7 @@ describe('the import method for GoQuorum', () => {
     [{ transitions: [{ block: 0, algorithm: 'qbft' }] }, 'only a transition names the consensus'],
     [{ istanbul: { testQBFTBlock: 9 } }, 'no block period'],
     [{ istanbul: {}, transitions: [{ block: 9, '2FPlus1Enabled': true }] }, 'no block period'],
-  ])('a chain with the genesis %j is imported into a running node', (config, why) => {
+  ])('a GoQuorum chain with the genesis %j is imported into a running node', (config, why) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'running', why: expect.stringContaining(why) });
     expect(chooseImportMethod('besu', { config })).toEqual({ kind: 'offline' });
     expect(isQuorumWithoutConsensusEngine('quorum', { config })).toBe(false);
@@ -78,7 +78,7 @@ describe('the import method for GoQuorum', () => {
     [{ qbft: { ...qbft, validatorcontractaddress: NOBODY }, transitions: [{ block: 9, validators: [] }] }, false],
     [{ clique: { period: 1 } }, false],
     [{ transitions: [{ block: 9, contractsizelimit: 64 }] }, true],
-  ])('a chain with %j is imported with its own genesis; Raft: %s', (config, raft) => {
+  ])('a GoQuorum chain with the genesis %j is imported offline (Raft: %s)', (config, raft) => {
     expect(chooseImportMethod('quorum', { config })).toEqual({ kind: 'offline' });
     expect([
       isQuorumWithoutConsensusEngine('quorum', { config }),
@@ -86,7 +86,7 @@ describe('the import method for GoQuorum', () => {
     ]).toEqual([raft, false]);
   });
 
-  test('a genesis without a block period is imported with the shortest one', () => {
+  test('a chain whose genesis has no block period is imported with the shortest period', () => {
     expect(chooseImportMethod('quorum', { nonce: '0x0', config: { qbft: { epochlength: 50 } } })).toEqual({
       kind: 'offline',
       genesis: { nonce: '0x0', config: { qbft: { epochlength: 50, blockperiodseconds: 1 } } },

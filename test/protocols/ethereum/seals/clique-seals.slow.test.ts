@@ -6,7 +6,7 @@ import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 
 describeWithGeth('1.13.15', 'the seals of a real Clique network', (binary) => {
-  test('signatures verify for each block while the signers vote one of them out', async () => {
+  test('Clique block signatures verify while the signers vote one of them out', async () => {
     await using folder = await createTempFolder();
     const network = await startClique(binary, folder.path);
     try {

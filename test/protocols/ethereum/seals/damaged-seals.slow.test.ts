@@ -15,7 +15,7 @@ const CONFIG: Readonly<Record<Sealing, object>> = {
 
 /** Hashes alone leave out the last header, the round and the seals. */
 test.each(Object.keys(CONFIG) as Sealing[])(
-  '%s: every changed bit in the extra data of the last block is found, and one in each of its other bytes',
+  '%s: the signature check detects flipped bits throughout the last block',
   async (protocol) => {
     const validators = await createMembers(2);
     const blocks = await buildSealedChain(Array.from({ length: 2 }, () => ({ protocol, validators })));

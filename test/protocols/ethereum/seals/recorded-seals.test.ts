@@ -17,7 +17,7 @@ const CHAINS = [
 ] as const;
 
 describeWithRecordings('validator signatures of recorded chains', () => {
-  test.each(CHAINS)('%s/%s: three of four validators have committed each block', async (chain, file, last) => {
+  test.each(CHAINS)('%s/%s: three of four validators have signed each block', async (chain, file, last) => {
     const { problems, ranges } = await verifySealedChain(
       readFileSync(getRecordingPath(`private-chains/${chain}/${file}`)),
       json(`${chain}/genesis.json`),

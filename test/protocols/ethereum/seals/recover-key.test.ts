@@ -43,7 +43,7 @@ describeWithNative(() => {
 
 describeWithRecordings('validator signatures of recorded chains', () => {
   test.each(['qbft', 'ibft'])(
-    'signatures of %s give the same signers in WebAssembly, also with another recovery id',
+    'WebAssembly and JavaScript recover the same signers from %s, for either recovery id',
     async (name) => {
       const strangers: string[] = [];
       const keys: (string | undefined)[][] = [];

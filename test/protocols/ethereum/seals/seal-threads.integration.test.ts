@@ -86,7 +86,7 @@ test.each([
   ['qbft', ['SealsWrong 64', 'ValidatorsWrong 66']],
   ['clique', ['SealsWrong 64']],
 ] as const)(
-  'several threads find the same problems in %s as one, whatever the batch boundaries',
+  'checking the signatures of %s finds the same problems with one thread or several',
   async (engine, problems) => {
     const alone = (await createVerifier(engine)).verify();
     expect(alone.found.reports[0]?.problems.map(({ error, block }) => `${error} ${block}`)).toEqual(problems);
@@ -103,7 +103,7 @@ test.each([
   },
 );
 
-test('the work of a hung signature thread is taken over by the caller', async () => {
+test('the main thread takes over the signature checks of a hung worker thread', async () => {
   const alone = (await createVerifier('clique')).verify();
   const { verify, spareCores } = await createVerifier('clique', writeModule('hang.js', 'setInterval(() => {}, 1000)'));
   for (let run = 0; run < 5; run++) expect(verify()).toEqual(alone);
@@ -120,7 +120,7 @@ test.each([
   expect(verify).toThrow(message);
 });
 
-test('chain verify prints the same on one core and on three', async () => {
+test('`chain verify` prints the same on one CPU core and on three', async () => {
   writeFileSync(join(folder, 'chain.rlp'), Buffer.concat(await buildFaultyChain('qbft', 1500)));
   writeFileSync(join(folder, 'genesis.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 8_000_000 }));
   const args = [join(ROOT, 'bin/ledgerhold.ts'), 'chain', 'verify', 'chain.rlp', '--genesis', 'genesis.json', '--json'];

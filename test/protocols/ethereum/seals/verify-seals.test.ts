@@ -111,7 +111,7 @@ describe('votes on validators', () => {
   });
 
   test.each(['qbft', 'ibft', 'ibft2'] as const)(
-    'in %s: the signature of a validator that has left does not count',
+    'in %s, the signature of a validator that has left does not count',
     async (protocol) => {
       const blocks = [...changing(true).slice(0, 6), { validators: [b, c, d, e], signers: [a, b, c, d], proposer: c }];
       const { problems } = await prove(protocol, blocks as Partial<SealedBlock>[]);
@@ -132,7 +132,7 @@ describe('votes on validators', () => {
     ]);
   });
 
-  test('votes that Clique’s signers repeat without a majority take no memory, and still count', async () => {
+  test('repeated Clique votes without a majority use no extra memory, and still count', async () => {
     const vote = { on: e as Member, add: true };
     const standing = Array.from({ length: 10 }, () => [{ vote }, { vote }, {}, {}]).flat();
     const { problems, ranges, spans } = await prove('clique', [
@@ -181,7 +181,7 @@ describe('votes on validators', () => {
     expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
   });
 
-  test('validator votes count in the block from which the genesis sets the validators', async () => {
+  test('validator votes count even in the block where a genesis transition sets the validators', async () => {
     const validators = [a, b] as Member[];
     const transitions = { qbft: [{ block: 1, validators: validators.map(({ name }) => name) }] };
     const voting = [a, b].map((proposer) => ({ validators, proposer, vote: { on: e, add: true } }));
@@ -203,7 +203,7 @@ describe('consensus settings in the genesis', () => {
     }
   });
 
-  test('signature checks use GoQuorum’s older quorum where it was in force', async () => {
+  test('signature checks accept GoQuorum’s older, smaller quorum for blocks from before it changed', async () => {
     const six = await createMembers(6);
     const prove3 = async (istanbul: object) => {
       const block = { protocol: 'ibft', validators: six, signers: six.slice(0, 3) } as const;
@@ -223,24 +223,21 @@ describe('consensus settings in the genesis', () => {
         { block: 3, '2FPlus1Enabled': false },
       ],
     },
-  ])(
-    'signature checks require the newer quorum from its first block on, also of earlier signers: %j',
-    async (config) => {
-      const six = await createMembers(6);
-      const block = {
-        protocol: 'ibft',
-        validators: six,
-        proposer: six[0] as Member,
-        signers: six.slice(0, 3),
-      } as const;
-      const blocks = await buildSealedChain([block, block, block, block]);
-      expect((await verifySealedChain(Buffer.concat(blocks), { config })).problems).toMatchObject([
-        { error: 'SealsWrong', block: 3, text: '3 of 6 validators have committed it, and 4 must' },
-      ]);
-    },
-  );
+  ])('signature checks require GoQuorum’s larger quorum from its activation block on: %j', async (config) => {
+    const six = await createMembers(6);
+    const block = {
+      protocol: 'ibft',
+      validators: six,
+      proposer: six[0] as Member,
+      signers: six.slice(0, 3),
+    } as const;
+    const blocks = await buildSealedChain([block, block, block, block]);
+    expect((await verifySealedChain(Buffer.concat(blocks), { config })).problems).toMatchObject([
+      { error: 'SealsWrong', block: 3, text: '3 of 6 validators have committed it, and 4 must' },
+    ]);
+  });
 
-  test('the genesis names the validators of block 1, whether the last hash is known or not', async () => {
+  test('block 1’s validators are checked against the genesis file, with or without a trusted hash', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
     const later = Buffer.concat((await buildSealedChain([block, block, block])).slice(1));
     const genesisOf = (validators: readonly Member[]) => {
@@ -288,13 +285,13 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     ['around a multiple of the old epoch', [9, 10, 11], true],
     ['around a multiple of the new epoch', [7, 8, 9], true],
     ['around block 14, which begins the second epoch of QBFT', [12, 13, 15], false],
-  ])('Besu’s move to QBFT counts votes %s: %j %j', async (_, votes, passes) => {
+  ])('in Besu’s switch to QBFT, validator votes %s are tallied correctly: %j %j', async (_, votes, passes) => {
     const next = Math.max(...votes) + 1;
     expect(await proveMove(votes, passes ? next : 99)).toEqual([]);
     expect(await proveMove(votes, passes ? 99 : next)).toMatchObject([{ error: 'ValidatorsWrong', block: next }]);
   });
 
-  test('transitions of the inactive consensus engine are ignored, and so are epochs in transitions', async () => {
+  test('signature checks ignore genesis transitions for an inactive consensus engine or for epochs', async () => {
     const validators = [a?.name];
     const transitions = {
       ibft2: [{ block: 9, validators }],
@@ -327,7 +324,7 @@ describe('memory for signature checks', () => {
     expect(Object.values(ranges[0]?.sealed ?? {})).toEqual(validators.map(() => 64));
   });
 
-  test('the signature check finds a wrong block among good ones with as many signatures', async () => {
+  test('the signature check finds the one block that a non-validator signed among valid blocks', async () => {
     const good = { signers: four.slice(1) };
     const { problems } = await prove('qbft', [good, good, { signers: [a, b, e] as Member[] }, good]);
     expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is not a validator` }]);
@@ -356,7 +353,7 @@ describe('validators that are not listed in headers', () => {
     ['Besu, by time', { qbft: {}, transitions: { qbft: [toContract(1_700_000_002), toHeaders(1_700_000_004)] } }],
     ['GoQuorum', { qbft: {}, isQuorum: true, transitions: [toContract(1), toHeaders(3)] }],
   ])(
-    'validators not listed in headers are accepted while the genesis delegates them to a contract: %s',
+    'block signers are accepted while the genesis says that a contract manages the validators: %s',
     async (_, config) => {
       const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
       expect(problems).toEqual([]);
@@ -370,13 +367,13 @@ describe('validators that are not listed in headers', () => {
     },
   );
 
-  test('validators not listed in headers are unknown if the genesis names no contract', async () => {
+  test('validators are unknown if block headers list none and the genesis names no validator contract', async () => {
     expect((await prove('qbft', [{}, nobody()])).problems).toMatchObject([
       { error: 'ValidatorsUnknown', block: 2, text: expect.stringContaining('names no contract') },
     ]);
   });
 
-  test('validators from a contract must still have signed each block, and only once', async () => {
+  test('blocks still need valid, distinct signatures when a contract manages the validators', async () => {
     const config = { qbft: { validatorcontractaddress: address } };
     const { problems } = await prove('qbft', [nobody(), nobody([]), nobody([a, a] as Member[])], config);
     expect(problems).toMatchObject([
@@ -385,7 +382,7 @@ describe('validators that are not listed in headers', () => {
     ]);
   });
 
-  test('validators of a file that starts mid-chain are known only with a trusted last hash', async () => {
+  test('a block file that starts mid-chain needs a trusted last hash to establish its validators', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
     const later = Buffer.concat((await buildSealedChain(Array.from({ length: 6 }, () => block))).slice(3));
     expect((await verifySealedChain(later, { config: { qbft: {} } })).problems).toMatchObject([

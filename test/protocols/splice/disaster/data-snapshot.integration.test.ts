@@ -56,13 +56,13 @@ describe('a migration dump in an answer', () => {
     return { dump: Buffer.concat(passed).toString(), facts };
   }
 
-  test('a migration dump is passed on byte for byte when each byte comes alone', async () => {
+  test('a Splice migration dump is streamed unchanged when it arrives one byte at a time', async () => {
     const small = JSON.stringify(buildDataSnapshot());
     expect(JSON.parse((await read(Buffer.from(small), 1)).dump)).toEqual(JSON.parse(small).data_snapshot);
   });
 
   test.each([97, 4096, 1_000_000])(
-    'a migration dump is passed on byte for byte, however the answer is cut: %i',
+    'a Splice migration dump is streamed unchanged, however the response is split: %i',
     async (size) => {
       const { dump, facts } = await read(Buffer.from(text), size);
       expect(text).toContain(dump);
@@ -109,7 +109,7 @@ describe('splice data-snapshot', () => {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('data-snapshot stores the state encrypted, and puts it where the deployment expects it', async () => {
+  test('data-snapshot stores a migration dump encrypted, and writes it where the validator expects it', async () => {
     const answer = buildDataSnapshot({ acsBytes: 300_000 });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
@@ -162,7 +162,7 @@ describe('splice data-snapshot', () => {
   test.each([
     ['0.4.15', '0.5.8'],
     ['0.5.18', '0.6.2'],
-  ])('data-snapshot says which versions cannot start from a state of Splice %s: from %s on', async (version, from) => {
+  ])('data-snapshot says that a dump from Splice %s is unusable from version %s on', async (version, from) => {
     const answer = buildDataSnapshot({ participant: { ...buildIdentitiesDump('alice'), version } });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
@@ -172,7 +172,7 @@ describe('splice data-snapshot', () => {
     expect(text.join('\n')).toContain(`${version}. Splice ${from} and later cannot start from this state`);
   });
 
-  test('taking and placing a data snapshot both warn if it is not of the confirmed time', async () => {
+  test('data-snapshot warns if the dump’s timestamp differs from the time that the network confirmed', async () => {
     await using validator = await startSpliceValidator();
     const taken = await verb.run(nodeAt(validator), fixture.ports({ at: '2026-12-23T19:00:00Z' }));
     const placed = await placeSnapshot.run(nodeAt(validator), fixture.ports());
@@ -186,7 +186,7 @@ describe('splice data-snapshot', () => {
     '2026-02-30T00:00:00Z',
     '2027-01-01T00:00:00Z',
     '',
-  ])('data-snapshot makes no request for the state of %j', async (at) => {
+  ])('data-snapshot rejects the timestamp %j before contacting the validator', async (at) => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at })))).toMatchObject({
       name: 'TimeRefused',
@@ -195,7 +195,7 @@ describe('splice data-snapshot', () => {
   });
 
   test.each(['signer', 'encryption'] as const)(
-    'data-snapshot makes no request on a machine without %s',
+    'data-snapshot does not contact the validator on a machine without %s',
     async (key) => {
       await using validator = await startSpliceValidator();
       const records = fixture.recordsWith({ [key]: () => Promise.reject(new Error(`no ${key}`)) });
@@ -220,7 +220,7 @@ describe('splice data-snapshot', () => {
     return { result, pauses };
   }
 
-  test('data-snapshot waits when the validator is busy or deletes old state, and asks again', async () => {
+  test('data-snapshot waits and retries while the validator is busy or pruning', async () => {
     await using validator = await startSpliceValidator({ refuses: ['busy', 'pruning', 'busy'] });
     expect(await outcome(validator)).toEqual({ result: buildParticipantId('alice'), pauses: [5, 10, 20] });
     expect(validator.asked.map((query) => query.get('migration_id'))).toEqual(['7', '7', '7', '7']);
@@ -236,7 +236,7 @@ describe('splice data-snapshot', () => {
     ['gone', 'SnapshotsEnded', '0.6.2'],
     ['gone', 'SnapshotsEnded', '0.10.1'],
     ['gone', 'SnapshotNotServed', '0.6.1'],
-  ] as const)('%s is not retried: %s of Splice %s', async (refusal, name, version) => {
+  ] as const)('data-snapshot does not retry "%s": %s on Splice %s', async (refusal, name, version) => {
     await using validator = await startSpliceValidator({ version, refuses: [refusal] });
     const { result, pauses } = await outcome(validator);
     expect(result).toMatchObject({ name });
@@ -272,7 +272,7 @@ describe('splice data-snapshot', () => {
       JSON.stringify(buildDataSnapshot({ participant: buildIdentitiesDump('mallory') })),
       'ForeignParticipant',
     ],
-  ])('%s during a data snapshot leaves nothing in the vault', async (_, body, name) => {
+  ])('data-snapshot stores nothing if the validator returns %s', async (_, body, name) => {
     await using validator = await startSpliceValidator({ answer: (response) => void response.end(body) });
     const node = nodeAt(validator, { participant: buildParticipantId('alice') });
     const error = await captureRejection(verb.run(node, fixture.ports({ at: AT })));
@@ -281,7 +281,7 @@ describe('splice data-snapshot', () => {
     expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
-  test('a broken connection leaves nothing in the vault', async () => {
+  test('data-snapshot stores nothing if the connection breaks', async () => {
     const text = JSON.stringify(buildDataSnapshot({ acsBytes: 500_000 }));
     await using validator = await startSpliceValidator({
       answer: (response) => {
@@ -294,7 +294,7 @@ describe('splice data-snapshot', () => {
     expect([...fixture.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
-  test('a tampered record of a data snapshot is not used', async () => {
+  test('a Splice data snapshot is not used if its metadata was tampered with', async () => {
     await using validator = await startSpliceValidator();
     await verb.run(nodeAt(validator), fixture.ports({ at: AT }));
     const [name = ''] = [...fixture.vault.objects.keys()].filter((stored) => stored.endsWith('Z.json'));
@@ -355,7 +355,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual(['ledgers/splice/data-snapshots/validator-1/2026-12-23T230000.000Z.dump']);
   });
 
-  test('data-snapshot says so if there is no snapshot to place', async () => {
+  test('deploying a Splice data snapshot fails clearly if none is stored', async () => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(placeSnapshot.run(nodeAt(validator), fixture.ports()))).toMatchObject({
       name: 'NoSnapshot',

@@ -107,7 +107,7 @@ describe('splice derive-identities', () => {
     Buffer.from((await derive({ '': participant(transactions) })).authorizedStoreSnapshot, 'base64').toString('latin1');
 
   testRecorded.each(['a', 'b'])(
-    'derive-identities reads the keys of a real participant out of recorded dump %s',
+    'derive-identities extracts a participant’s keys from the real database dump %s',
     async (set) => {
       const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
       const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
@@ -144,7 +144,7 @@ describe('splice derive-identities', () => {
     },
   );
 
-  test('derive-identities writes keys and topology in the form of Canton, byte for byte', async () => {
+  test('derive-identities writes keys and topology in Canton’s format, byte for byte', async () => {
     const { id, keys, authorizedStoreSnapshot } = await derive({ '': participant() });
     expect(id).toBe(PARTICIPANT);
     const [, signing, encryption] = keys.map((key) =>
@@ -201,7 +201,7 @@ describe('splice derive-identities', () => {
     ]);
   });
 
-  test('derive-identities leaves out keys of others, and that of a CometBFT node', async () => {
+  test('derive-identities leaves out other nodes’ keys, including a CometBFT node’s', async () => {
     const rows: Rows = [
       ...participant(),
       ['common_crypto_public_keys', { key_id: 'b', purpose: '0', name: 'of-bob-signing', data: '\\x00' }],

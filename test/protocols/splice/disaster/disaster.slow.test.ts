@@ -66,7 +66,7 @@ describe('the day on which a validator is lost', () => {
     for (const { keyPair } of keys) expect(`${first?.stdout}${first?.stderr}`).not.toContain(keyPair);
   });
 
-  test('recovering a validator needs only the public key on a machine without the signing key', async () => {
+  test('a Splice validator can be recovered with the vault’s public key, without its signing key', async () => {
     const config = ['--config', await fixture.config('night.yaml', fixture.yaml.replace('signing-key', 'lost-key'))];
     const args = ['splice', 'recover', '--identity', 'identity.txt', '--to', 'night.json', ...config];
     expect(await fixture.run(args)).toMatchObject({ status: 2, json: { error: { name: 'KeyFileUnusable' } } });
@@ -112,7 +112,7 @@ describe('the day on which a validator is lost', () => {
     expect(await finished).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
   });
 
-  test('a data snapshot of a past time is stored and placed, and the vault still verifies', async () => {
+  test('a Splice data snapshot of a past time is stored and deployed, and the vault still verifies', async () => {
     const { json } = await fixture.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
     const at = `${new Date(Date.now() - 3_600_000).toISOString().slice(0, 19)}Z`;
     const answer = buildDataSnapshot({

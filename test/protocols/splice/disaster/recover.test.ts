@@ -60,7 +60,7 @@ describe('splice recover', () => {
     await fixture[Symbol.asyncDispose]();
   });
 
-  test('splice recover writes the identities readable only by their owner, and the exact compose command', async () => {
+  test('splice recover writes an owner-only identities file, and prints the exact compose command', async () => {
     const dump = buildIdentitiesDump('alice');
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p acme-validator-1 -m 3'));
     const { code, data, text } = await recover.run(node, fixture.ports({}, holding(dump, '3', [])));
@@ -133,7 +133,7 @@ describe('splice recover', () => {
     test.each([
       [[], 'has no party of these identities'],
       [['acme-1', 'acme-2'], 'has several: acme-1, acme-2'],
-    ])('the party hint is asked for if the app has %j, before an id is used up', async (hints, why) => {
+    ])('splice recover asks for the party hint if the app’s database has the hints %j', async (hints, why) => {
       const error = { name: 'PartyHintUnknown', message: expect.stringContaining(why) };
       expect(await captureRejection(run(kubernetes, hints))).toMatchObject(error);
       expect([...fixture.vault.objects.keys()]).toEqual([]);
@@ -167,7 +167,7 @@ describe('splice recover', () => {
     expect(await check(data['participant'])).toEqual([]);
   });
 
-  test('splice recover never gives out the same id twice, even to twenty concurrent runs', async () => {
+  test('splice recover never assigns the same participant id twice, even in twenty concurrent runs', async () => {
     const dump = buildIdentitiesDump('alice');
     const run = (n: number) => recover.run(nodeWith(), fixture.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
@@ -193,14 +193,14 @@ describe('splice recover', () => {
         ).toString('base64'),
       },
     ],
-  ])('splice recover refuses an id that %s', async (_, newId, dump) => {
+  ])('splice recover refuses a new participant id that %s', async (_, newId, dump) => {
     await recover.run(nodeWith(), fixture.ports({ newId: 'second' }, holding(dump)));
     const again = recover.run(nodeWith(), fixture.ports({ newId, to: 'again.json' }, holding(dump)));
     expect(await captureRejection(again)).toMatchObject({ name: 'ParticipantIdTaken', kind: 'refused' });
     await expect(readFile(join(fixture.folder, 'again.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('splice recover uses up no id if its file exists, and passes over the file of an earlier recovery', async () => {
+  test('splice recover never overwrites an identities file, and picks the next free participant id', async () => {
     const dump = buildIdentitiesDump('alice');
     const newFile = async (name: string) => {
       if ((await readdir(fixture.folder)).includes(name)) throw new Error(`${name} exists`);
@@ -239,7 +239,7 @@ describe('splice recover', () => {
   });
 
   test.each(['utf8', 'utf16le'] as const)(
-    'splice recover uses up no id for a file in %s with a byte order mark',
+    'splice recover reserves no participant id if the identities file is %s with a byte order mark',
     async (encoding) => {
       await writeFile(
         join(fixture.folder, 'saved.json'),
@@ -267,7 +267,7 @@ describe('splice recover', () => {
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
   });
 
-  test('splice recover says that keys in KMS are not in the file', async () => {
+  test('splice recover warns that keys held in a KMS are not in the identities file', async () => {
     const { text } = await recover.run(nodeWith(), fixture.ports({}, holding(buildKmsDump('alice'))));
     expect(text.join('\n')).toContain('in KMS, which the new participant must use too: key-of-encryption');
   });
@@ -276,7 +276,7 @@ describe('splice recover', () => {
     ['a name that Canton refuses', { newId: 'a b' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['a hint with a path', { partyHint: '../x' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['identities without a key', {}, { ...buildIdentitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
-  ])('%s: splice recover uses up no participant id and writes nothing', async (_, options, dump, name) => {
+  ])('splice recover reserves no participant id and writes nothing, given %s', async (_, options, dump, name) => {
     const error = await captureRejection(recover.run(nodeWith(), fixture.ports(options, holding(dump))));
     expect(error).toMatchObject({ name });
     expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);

@@ -100,7 +100,7 @@ describe('splice roll-forward', () => {
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
 
-  test('roll-forward looks only at the lost network if the participant follows others too', async () => {
+  test('roll-forward waits only for the lost synchronizer, not the participant’s other ones', async () => {
     let busy = T;
     const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
@@ -117,7 +117,7 @@ describe('splice roll-forward', () => {
     expect({ code, synchronizer: data['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 
-  test('roll-forward uses the successor that the operator gives when Scan has none', async () => {
+  test('roll-forward uses the operator’s successor synchronizer when Scan names none', async () => {
     expect(await run({ successor: 404 }, receiving([OLD, T]), { successor: NEW })).toMatchObject({ code: 'READY' });
   });
 
