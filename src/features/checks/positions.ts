@@ -36,7 +36,10 @@ export const positionsCheck: Check = {
 
 /** `doctor` has the cause from its check of the databases, so this adds no exit code. */
 const toUnreadFinding = (id: string): CheckFinding =>
-  toSkippedFinding(`${id} is not compared with its backup: its ledger offset could not be read`, 'Run `ledgerhold doctor`.');
+  toSkippedFinding(
+    `${id} is not compared with its backup: its ledger offset could not be read`,
+    'Run `ledgerhold doctor`.',
+  );
 
 const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +

@@ -106,7 +106,7 @@ const formatRunStep = (step: string): string =>
   step
     .replace(/^claimed$/, 'starting')
     .replace(/^capturing /, 'backing up ')
-    .replace('between captures, or sealing', 'between stages, or signing');
+    .replace('between captures, or sealing', 'between two databases, or signing');
 
 function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean): StatusRow[] {
   const { failed, inProgress, executionsError, leftDatabases, takeover, restored, holders } = node;
