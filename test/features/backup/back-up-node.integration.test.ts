@@ -23,7 +23,10 @@ describe('backUpNode', () => {
       status: 'SEALED',
       chain: { files: [{ end: { number: 7 } }, { end: { number: 11 } }], historyFiles: 2, left: 0, warnings: [] },
     });
-    expect(events).toContainEqual({ type: 'progress', message: 'agreed on block 11; the first to export is 0' });
+    expect(events).toContainEqual({
+      type: 'progress',
+      message: 'the validators agreed on block 11; the first to export is 0',
+    });
     assertMatchesSchema(NodeBackupJson, toNodeBackupJson(first));
 
     expect(await backUpNode(ctx, request)).toMatchObject({ status: 'ALREADY_SEALED', chain: { historyFiles: 2 } });
