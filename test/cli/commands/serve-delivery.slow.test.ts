@@ -190,7 +190,7 @@ describe('while one member is slow', () => {
     await first;
     expect(await lacking()).toEqual([0, 0]);
     // On a busy machine it is also said how far a delivery has come.
-    expect(notes.filter((note) => /bank-b: .* in all/.test(note))).toHaveLength(2);
+    expect(notes.filter((note) => /bank-b: .* delivered; its copy has/.test(note))).toHaveLength(2);
   });
 
   test('a consortium member that was suspended when serve started gets its files once resumed', async () => {
