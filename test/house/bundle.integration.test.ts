@@ -22,13 +22,15 @@ describe('the CLI’s bundle', () => {
       join(dir, 'package.json'),
       JSON.stringify({ name: 'ledgerhold', version: '9.9.9', type: 'module', engines: { node: '>=22.15' } }),
     );
-    const script = `import { build } from 'esbuild';
+    // Through a file: the list is larger than the megabyte that `execFileSync` takes from a pipe.
+    const listFile = join(dir, 'outputs.json');
+    const script = `import { writeFileSync } from 'node:fs';
+      import { build } from 'esbuild';
       import { getCliBundleOptions } from './scripts/build.ts';
       const { metafile } = await build(getCliBundleOptions(${JSON.stringify([Object.keys(dependencies), join(dir, 'dist')]).slice(1, -1)}));
-      console.log(JSON.stringify(metafile.outputs));`;
-    outputs = JSON.parse(
-      execFileSync(process.execPath, ['--input-type=module', '-e', script], { cwd: root, encoding: 'utf8' }),
-    );
+      writeFileSync(${JSON.stringify(listFile)}, JSON.stringify(metafile.outputs));`;
+    execFileSync(process.execPath, ['--input-type=module', '-e', script], { cwd: root });
+    outputs = JSON.parse(readFileSync(listFile, 'utf8'));
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
