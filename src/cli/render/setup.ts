@@ -49,7 +49,10 @@ export function formatRecoveredConfig(
       ? `Wrote ${basename(file)} from an example, because ${vault} has no verified config. Describe ${nodes[0]} in it.`
       : `Wrote ${basename(file)}: the config of ${storedAt} from ${vault}, verified with your public key.`,
     ...(isSecondVault
-      ? ['That was your second vault. It is the only one of this config, so add another `secondVault`.']
+      ? [
+          'That was your second vault. It is the only one of this config, so add another `secondVault`.',
+          'The config has no `retention`, so that its older backups stay. Add one when you no longer need them.',
+        ]
       : []),
     ...(asOf === undefined ? [] : [`It reads only what was stored before ${asOf}, and does not name the stolen key.`]),
     ...(omitted.length === 0 ? [] : [`Not stored, because they may be secrets: ${omitted.join(', ')}.`]),

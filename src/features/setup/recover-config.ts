@@ -50,7 +50,7 @@ export interface RecoverRequest {
 
 export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
 
-type Draft = Pick<Config, 'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing'> & {
+type Draft = Pick<Config, 'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing' | 'retention'> & {
   readonly nodes: readonly { readonly name: string }[];
 };
 
@@ -72,7 +72,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
     identity === undefined || identity === 'kms' ? [] : await readRecipients(ctx.resolvePath(identity));
   const { location, vault, network } = await findVault(parseVaultLocation(request.vault, ctx.resolvePath('.')));
   const stored = await chooseStoredConfig(ctx, vault, publicKeys, request.node);
-  const { secondVault, ...draft }: Draft =
+  const { secondVault, retention, ...draft }: Draft =
     stored === undefined ? await draftFromExample(vault, network, request.node, recipients) : parse(stored.text);
   const expected = draft.encryption === 'none' ? undefined : draft.encryption.recipients;
   if (recipients.length > 0 && expected?.some((each) => recipients.includes(each)) === false) {
@@ -97,6 +97,8 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const earlier = [...new Set([...publicKeys.map(toFingerprint), ...older.filter(isFingerprint)])];
   const config = {
     ...draft,
+    // A second vault may have many backups that the first one's rule would delete within the hour.
+    ...(retention && !isSecondVault && { retention }),
     ...moved,
     // The stored config says what an address cannot, such as the bucket's owner and its credentials.
     vault: settings

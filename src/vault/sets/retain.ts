@@ -19,14 +19,19 @@ import {
 } from '../../core/sets/retention.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { type ManagedVolumeSnapshot, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
-import { isSnapshotAvailable, isSnapshotReferenceKey, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
+import {
+  isSnapshotAvailable,
+  isSnapshotReferenceKey,
+  type ManagedSnapshot,
+  parseComponentFromReferenceKey,
+} from '../../core/snapshots/janitor.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import type { InspectedFiles } from '../inspect-files.ts';
-import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
+import { getAttemptPrefix, getChunksPrefix, getSnapshotCopyKey } from '../layout.ts';
 import { readTombstone, type StoredManifest, type StoredSet } from '../manifests.ts';
 import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
@@ -137,7 +142,10 @@ async function planRetentionSinceSummary(
   const store = { name: vault.url, network: (await readVaultFormat(vault))?.network };
   const { proven, foreign, entries } = await partitionSetsByTrust(request, store.network, trust, summary);
   const sizes = await listSetObjectSizes(vault, node, entries);
-  const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
+  const { all = [], copies = [] } = Object.groupBy(
+    proven.map((set) => attachSnapshots(set, snapshots, volumes)),
+    (set) => (hasOnlySnapshotCopies(set, sizes) ? 'copies' : 'all'),
+  );
   const { decided, damaged } = await decideSets(request, { all, sizes, store, trust, summary });
   const decidedSets = new Set(decided.map(({ set }) => set.stored));
   // Leave out sets that have expired already.
@@ -148,12 +156,17 @@ async function planRetentionSinceSummary(
       keep: true,
       reasons: [`signed by ${set.manifest.value.signer}, an unknown key`],
     }));
+  const copied = copies.map((set) => ({
+    set: toLiveSet(set),
+    keep: true,
+    reasons: ['its snapshots were copied here from another account or Region'],
+  }));
   const manifests = entries.flatMap(({ manifest }) => manifest ?? []);
   // Later sets may share a set's chunks, and only its manifest shows that they are no leftovers of a running attempt.
   const chunkKeys = [...sizes.keys()].filter((key) => key.startsWith(getChunksPrefix(node)));
   const runsWithChunks = new Set(chunkKeys.map((key) => getChunkRunPrefix(node, key)));
   const finishing = [
-    ...proven.filter((set) => set.tombstone !== undefined && !decidedSets.has(set)),
+    ...all.map(({ stored }) => stored).filter((set) => set.tombstone !== undefined && !decidedSets.has(set)),
     ...decided.filter((each) => !each.keep).map(({ set }) => set.stored),
   ].flatMap(({ manifest }) => (runsWithChunks.has(getRunPrefix(manifest)) ? [] : manifest.value.seq));
   const isDue = isSummaryDue(summary, { head: entries.at(-1)?.seq ?? 0, expired: finishing.length }, now);
@@ -167,7 +180,7 @@ async function planRetentionSinceSummary(
     node,
     summary,
     ...(isDue && { nextSummary: { manifests, finishing } }),
-    sets: [...decided, ...unknown].sort((a, b) => b.set.seq - a.set.seq),
+    sets: [...decided, ...unknown, ...copied].sort((a, b) => b.set.seq - a.set.seq),
     damaged,
     unfinished: all.filter(
       (set) =>
@@ -177,6 +190,17 @@ async function planRetentionSinceSummary(
     ),
     leftovers: await findLeftoversOfUnsealedAttempts(vault, node, search),
   };
+}
+
+/**
+ * True in a second vault that has become the first. The originals are missing, and a tombstone is the lost vault's,
+ * but a restore of the copies needs the set's files.
+ */
+function hasOnlySnapshotCopies({ stored, snapshots }: SetWithSnapshots, sizes: StoredSets['sizes']): boolean {
+  const references = getSetArtifacts(stored).filter(isSnapshotReferenceKey);
+  const isCopied = ({ key }: KeyAndSize) =>
+    sizes.has(key) && sizes.has(getSnapshotCopyKey(stored.manifest.value, parseComponentFromReferenceKey(key)));
+  return snapshots.size === 0 && references.length > 0 && references.every(isCopied);
 }
 
 /** One node's sets in one vault. */

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -129,4 +129,14 @@ test('a recovery.txt that names another vault is reported once', async () => {
 test('a recovered config keeps the server and Region of its bucket', () => {
   const s3 = { bucket: 'b', prefix: 'a b/c', region: 'r', endpoint: 'http://127.0.0.1:9000', pathStyle: false };
   expect(parseVaultLocation(formatVaultLocation({ s3 }, String), '/')).toEqual({ s3 });
+});
+
+test.each([
+  ['the first vault has its retention', 'disk', { keepLast: 2 }],
+  ['the second vault has no retention, which would delete its older backups', 'second', undefined],
+])('a config recovered from %s', async (_, vault, retention) => {
+  await store('bank', 'retention: { keepLast: 2 }\nsecondVault: { folder: ../second, retention: { keepLast: 50 } }');
+  await cp(at('disk/backups/acme'), at('second'), { recursive: true });
+  await recover({ vault: at(vault) });
+  expect((await loadRecovered()).retention).toEqual(retention);
 });
