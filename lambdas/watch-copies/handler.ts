@@ -1,6 +1,11 @@
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createCopyStore } from '../../src/aws/snapshots/copy-store.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { watchCopies } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(watchCopies, run, createVaultPorts);
+export const handler = serve(watchCopies, run, (env) => ({
+  ...createVaultPorts(env),
+  copies: createCopyStore(createRdsClient(), env.NETWORK),
+}));

@@ -2,6 +2,7 @@ import { getMaxLossSeconds } from '../../src/core/alarms/alarms.ts';
 import { type ChainSettings, getIntervalSeconds } from '../../src/core/chain/settings.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import { MAX_COPY_LAG_SECONDS } from '../../src/core/snapshots/copies.ts';
+import type { CopyStore } from '../../src/core/snapshots/copy-retention.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -16,6 +17,7 @@ import { CopiesStopped, type watchCopies } from './contract.ts';
 export interface WatchCopiesPorts {
   /** The second vault. */
   readonly vault: Vault;
+  readonly copies: Pick<CopyStore, 'list'>;
   readonly clock: Clock;
 }
 
@@ -24,8 +26,11 @@ const FILE_LAG_SECONDS = 2 * 3600;
 
 export async function run(
   { nodes }: InputOf<typeof watchCopies>,
-  ports: WatchCopiesPorts,
+  { vault, copies, clock }: WatchCopiesPorts,
 ): Promise<OutputOf<typeof watchCopies>> {
+  // RDS is asked once, and only if a backup has snapshots.
+  let listing: ReturnType<CopyStore['list']> | undefined;
+  const ports = { vault, clock, copies: { list: () => (listing ??= copies.list()) } };
   const stopped = await mapConcurrent(nodes, async ({ node, everySeconds, chain }) => {
     const isFresh = chain === undefined ? hasFreshBackup(node, everySeconds, ports) : hasFreshRun(node, chain, ports);
     return (await isFresh) ? [] : [node];
@@ -37,8 +42,8 @@ export async function run(
 const getSecondsLate = (at: string | Date, everySeconds: number, clock: Clock): number =>
   (clock.now().getTime() - new Date(at).getTime()) / 1000 - getMaxLossSeconds(everySeconds);
 
-/** A backup counts once all its snapshots are copied too. */
-async function hasFreshBackup(node: string, everySeconds: number, { vault, clock }: WatchCopiesPorts) {
+/** A backup counts while RDS has copies of all its snapshots. */
+async function hasFreshBackup(node: string, everySeconds: number, { vault, copies, clock }: WatchCopiesPorts) {
   for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
     const manifest = await readManifest(vault, node, seq);
     if (manifest === undefined) continue;
@@ -47,7 +52,8 @@ async function hasFreshBackup(node: string, everySeconds: number, { vault, clock
     const lagSeconds = inRds.length > 0 ? MAX_COPY_LAG_SECONDS : FILE_LAG_SECONDS;
     if (getSecondsLate(sealedAt, everySeconds, clock) > lagSeconds) return false;
     const records = await mapConcurrent(inRds, ({ component }) => readSnapshotCopyRecord(vault, manifest, component));
-    if (!records.includes(undefined)) return true;
+    const present = inRds.length > 0 ? await copies.list() : [];
+    if (records.every((record) => present.some(({ id }) => id === record?.id))) return true;
   }
   return false;
 }

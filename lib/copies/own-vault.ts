@@ -15,7 +15,8 @@ export interface OwnVault {
   readonly prefix: string;
 }
 
-export const getOwnVaultEnvironment = ({ bucket, prefix }: OwnVault) => ({
+export const getOwnVaultEnvironment = ({ network, bucket, prefix }: OwnVault) => ({
+  NETWORK: network,
   VAULT_BUCKET: bucket.bucketName,
   VAULT_PREFIX: prefix,
   VAULT_ACCOUNT: Stack.of(bucket).account,
@@ -32,5 +33,16 @@ export function allowReadingDocuments(role: Role, { bucket, key, prefix }: OwnVa
     actions: ['kms:Decrypt'],
     resources: [key.keyArn],
     conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(role).region) } },
+  });
+}
+
+export function allowListingCopies(role: Role): void {
+  const { partition, region, account } = Stack.of(role);
+  addRolePermission(role, {
+    because: 'It finds the network’s copies among all manual snapshots, because RDS cannot filter by tag or prefix.',
+    actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
+    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map(
+      (kind) => `arn:${partition}:rds:${region}:${account}:${kind}:*`,
+    ),
   });
 }

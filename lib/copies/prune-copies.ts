@@ -7,7 +7,7 @@ import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission } from '../grants.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
-import { allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
+import { allowListingCopies, allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
 
 /**
  * Deletes expired copies every hour. It belongs to the second vault's stack, so the first account can neither call it
@@ -21,12 +21,12 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
       timeout: Duration.minutes(14),
       environment: {
         ...getOwnVaultEnvironment(vault),
-        NETWORK: network,
         RETENTION: JSON.stringify(policy),
         OWN_ROLE: Lazy.string({ produce: () => this.role.roleName }),
       },
       grant: (role) => {
         allowReadingDocuments(role, vault);
+        allowListingCopies(role);
         allowDeletingCopies(role, network);
         addRolePermission(role, {
           because: 'It removes the artifacts of expired backups. The bucket refuses to delete receipts.',
@@ -50,11 +50,6 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
 function allowDeletingCopies(role: Role, network: string): void {
   const { partition, region, account } = Stack.of(role);
   const buildArn = (kind: string, name: string) => `arn:${partition}:rds:${region}:${account}:${kind}:${name}`;
-  addRolePermission(role, {
-    because: 'It finds the network’s copies among all manual snapshots, because RDS cannot filter by tag or prefix.',
-    actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => buildArn(kind, '*')),
-  });
   addRolePermission(role, {
     because: 'It deletes expired copies, only those with our name and this network’s tag.',
     actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],

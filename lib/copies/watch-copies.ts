@@ -8,7 +8,7 @@ import type { InputOf } from '../../src/core/step.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
-import { allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
+import { allowListingCopies, allowReadingDocuments, getOwnVaultEnvironment, type OwnVault } from './own-vault.ts';
 
 export interface WatchCopiesProps extends InputOf<typeof watchCopies> {
   readonly topics: AlarmTopics;
@@ -23,7 +23,10 @@ export class WatchCopies extends StepLambda<typeof watchCopies> {
       step: watchCopies,
       timeout: Duration.minutes(5),
       environment: getOwnVaultEnvironment(vault),
-      grant: (role) => allowReadingDocuments(role, vault),
+      grant: (role) => {
+        allowReadingDocuments(role, vault);
+        allowListingCopies(role);
+      },
     });
     scheduleHourlyCall(this, 'lambda:InvokeFunction', this.lambda.functionArn, {
       description: `Ledgerhold: check of the second vault of ${vault.network}`,

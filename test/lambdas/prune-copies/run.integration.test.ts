@@ -1,7 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
+import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
 import { run as watchCopies } from '../../../lambdas/watch-copies/run.ts';
 import { createCopyStore } from '../../../src/aws/snapshots/copy-store.ts';
+import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { CopyDrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';
@@ -12,6 +14,7 @@ import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
+import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createTwoAccounts, KEY, keys, seal } from '../../support/snapshots/copies.ts';
 
 const DAY = 86_400;
@@ -176,7 +179,7 @@ describe('the second account’s own check', () => {
   const watch = (node = 'toy-1') =>
     watchCopies(
       { nodes: [{ node: NodeName.parse(node), everySeconds: DAY }] },
-      { vault: fixture.second, clock: fixture },
+      { vault: fixture.second, copies: createCopyStore(fixture.there.client(), 'toy-net'), clock: fixture },
     );
 
   test('the off-site account’s check passes while backups arrive, and names a node whose backups stop', async () => {
@@ -185,6 +188,12 @@ describe('the second account’s own check', () => {
     await expect(watch('never-copied')).rejects.toThrow('no recent backup of never-copied');
     fixture.pass(2 * DAY);
     await expect(watch()).rejects.toMatchObject({ name: 'CopiesStopped', message: expect.stringContaining('toy-1') });
+  });
+
+  test('the off-site account’s check fails once a snapshot’s copy is deleted', async () => {
+    await liveDays('manual');
+    fixture.there.state.clusterSnapshots.clear();
+    await expect(watch()).rejects.toThrow('toy-1');
   });
 
   test('the off-site account’s check fails if a backup’s files arrive without its snapshots', async () => {
@@ -196,4 +205,26 @@ describe('the second account’s own check', () => {
     await copyAll();
     await expect(watch()).resolves.toEqual({});
   });
+});
+
+test('after a second vault becomes the first, retention keeps the backups whose snapshots were copied there', async () => {
+  await liveDays('manual', 'manual', 'manual');
+  await expireInFirstVault(1);
+  await copyAll();
+  const before = [...fixture.second.objects.keys()];
+  const result = await retainNode(
+    { node: NodeName.parse('toy-1') },
+    {
+      network: 'toy-net',
+      vault: fixture.second,
+      janitor: fixture.second,
+      signer: generateKeys().signer,
+      clock: fixture,
+      snapshots: createSnapshotJanitor(fixture.there.client(), 'toy-net'),
+      policy: { keep: { keepLast: 1 }, timeZone: 'UTC', earlierKeys: [await keys.signer.fingerprint()] },
+      lookupProtocol: () => toyProtocol,
+    },
+  );
+  expect(result).toMatchObject({ expired: [], damaged: [], bytes: 0 });
+  expect(before.filter((key) => !fixture.second.objects.has(key))).toEqual([]);
 });
