@@ -11,12 +11,15 @@ const KubernetesName = z
   .max(253)
   .regex(/^[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?$/, { error: 'write its name in Kubernetes' });
 
+const hasWal = z.literal(true).optional().describe('You have checked that it holds `pg_wal`');
+
 const ClaimedVolume = z.strictObject({
   claim: KubernetesName.describe('Its PersistentVolumeClaim'),
   namespace: KubernetesName,
   context: z.string().min(1).optional().describe('Of the kubeconfig. Default: its current one'),
   snapshotClass: KubernetesName.optional().describe('VolumeSnapshotClass. Default: the cluster’s own for this storage'),
   readyWithin: Seconds.default(3600).describe('How long the snapshot may take, such as 1 hour'),
+  hasWal,
 });
 /** A volume in Kubernetes. */
 export type ClaimedVolume = z.infer<typeof ClaimedVolume>;
@@ -29,6 +32,7 @@ const ConfiguredEbs = z.strictObject({
   region: z.string().regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' }),
   // The first snapshot of a volume copies all of it.
   readyWithin: Seconds.default(24 * 3600).describe('How long the snapshot may take, such as 12 hours'),
+  hasWal,
 });
 /** A volume on EC2. */
 export type ConfiguredEbs = z.infer<typeof ConfiguredEbs>;

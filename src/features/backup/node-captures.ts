@@ -27,11 +27,7 @@ import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
 import { createRunningVolumeCapture } from './volumes/running.ts';
-import {
-  assertDatabaseVolumeSafeToSnapshot,
-  assertVolumeCanBeSnapshotted,
-  snapshotVolumeAndAwaitReady,
-} from './volumes/snapshots.ts';
+import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, snapshotVolumeAndAwaitReady } from './volumes/snapshots.ts';
 
 /**
  * Creates a function that returns the local capture of each component of a node. `onBegun` is called with every volume
@@ -83,10 +79,10 @@ function createDatabaseCapture(
   const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
   const options = { environment: ports.env };
   const volume = ports.dumper === undefined ? getDatabaseVolumes(node).get(component) : undefined;
-  const checkDumpToolOrVolume = (signal: AbortSignal) =>
-    volume === undefined
-      ? assertCompatiblePgDumpIfReachable(source, options)
-      : assertDatabaseVolumeSafeToSnapshot(component, source, volume, { environment: ports.env, signal });
+  const checkDumpToolOrVolume = async (signal: AbortSignal): Promise<void> => {
+    if (volume === undefined) await assertCompatiblePgDumpIfReachable(source, options);
+    else await checkDatabaseVolume(component, source, volume, { ...options, signal });
+  };
   return {
     source: ports.dumper?.getSource?.(component) ?? {
       kind: volume === undefined ? 'postgres' : 'volume',

@@ -18,10 +18,11 @@ import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import { listUnreadableObjects } from '../../io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '../../io/postgres/tools.ts';
 import { assertStanzaFitsServer } from '../../io/postgres/wal/repository.ts';
+import { CONFIRM_WAL } from '../../io/volumes/preflight.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import { createValidatingPositionReader } from '../backup/capture/positions.ts';
-import { assertDatabaseVolumeSafeToSnapshot } from '../backup/volumes/snapshots.ts';
+import { checkDatabaseVolume } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/apply/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../restore/plan/sources.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
@@ -65,9 +66,14 @@ async function checkDatabase(
     const about = `${server}, ${formatBytes(snapshot.bytes)}`;
     const volume = getDatabaseVolumes(node).get(part.component);
     if (volume !== undefined) {
-      await assertDatabaseVolumeSafeToSnapshot(part.component, source, volume, { environment, signal: ctx.signal });
+      const { isWalUnchecked } = await checkDatabaseVolume(part.component, source, volume, {
+        environment,
+        signal: ctx.signal,
+      });
+      const unchecked = `${part.component}: this login cannot see whether \`pg_wal\` is on the volume`;
       return [
         toOkFinding(`${about}, backed up by snapshots of its volume ${formatVolumeLocation(volume)}`),
+        ...(isWalUnchecked ? [toWarnFinding(unchecked, CONFIRM_WAL)] : []),
         toPositionFinding(part.component, reading),
         ...checkRemoteTlsVerification(part.component, source),
       ];

@@ -28,17 +28,29 @@ export async function listPods(claim: string, kubectl: Kubectl, ...filters: stri
     name: metadata.name,
     addresses: status?.podIPs?.map(({ ip }) => ip) ?? [],
     hasClaim: spec.volumes.some((each) => each.persistentVolumeClaim?.claimName === claim),
+    otherClaims: spec.volumes
+      .flatMap((each) => each.persistentVolumeClaim?.claimName ?? [])
+      .filter((name) => name !== claim),
   }));
 }
 
+export interface InspectedServer {
+  readonly address: string;
+  /** Nobody has confirmed that `pg_wal` is on the volume of the data folder. */
+  readonly isWalUnchecked: boolean;
+}
+
+export const CONFIRM_WAL =
+  'If this volume holds `pg_wal` too, add `hasWal: true` to `volume`. If not, use dumps or pgBackRest.';
+
 /**
  * Rejects with `CannotSnapshot` if a snapshot of the claim would fail, or would hold a volume that nothing uses, or not
- * the server at `serverAddress`. Classes and pods are checked only if this account may list them: a snapshot needs neither.
+ * all of `server`. Classes and pods are checked only if this account may list them: a snapshot needs neither.
  */
 export async function assertClaimCanBeSnapshotted(
   { claim, namespace, snapshotClass }: Pick<SnapshotRequest, 'claim' | 'namespace' | 'snapshotClass'>,
   kubectl: Kubectl,
-  serverAddress = '',
+  server?: InspectedServer,
 ): Promise<void> {
   const refuse = (why: string, remedy: string) => new CannotSnapshot(`${namespace}/${claim}`, why, remedy);
   const { metadata } = await fetchVolumeClaim(claim, kubectl);
@@ -69,11 +81,14 @@ export async function assertClaimCanBeSnapshotted(
     throw refuse('no running pod mounts it', 'Set `claim` to the one that the server’s pod mounts, or start that pod.');
   }
   // Pods in the host's network share an address. One that no pod has says nothing: a pod may have several networks.
-  const servers = pods?.filter(({ addresses }) => addresses.includes(serverAddress)) ?? [];
+  const servers = pods?.filter(({ addresses }) => addresses.includes(server?.address ?? '')) ?? [];
   if (servers[0] !== undefined && !servers.some(({ hasClaim }) => hasClaim)) {
     const why = `the database answers from the pod ${servers[0].name}, which does not mount it`;
     throw refuse(why, 'Set `claim` to that pod’s. A failover changes it.');
   }
+  const [other] = (servers.length > 0 ? servers : (pods ?? [])).flatMap((pod) => (pod.hasClaim ? pod.otherClaims : []));
+  if (server?.isWalUnchecked === true && other !== undefined)
+    throw refuse(`its pod also mounts ${other}, and this login cannot see which one has \`pg_wal\``, CONFIRM_WAL);
 }
 
 function ignoreForbidden(error: unknown): undefined {

@@ -9,6 +9,7 @@ import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
+import type { InspectedServer } from '../../../io/volumes/preflight.ts';
 import { beginVolumeSnapshot } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume } from '../../../protocols/volumes.ts';
 import type { CaptureControl } from './captures.ts';
@@ -80,10 +81,10 @@ export async function inspectPostgresForSnapshot(
   component: string,
   source: PostgresSource,
   options: ToolOptions & { readonly signal: AbortSignal },
-): Promise<{ readonly serverAddress: string }> {
+): Promise<InspectedServer> {
   const session = await openSession(parseConnection(source), options);
   try {
-    const serverAddress = await queryRequiredValue(session, "SELECT coalesce(host(inet_server_addr()), 'socket')");
+    const address = await queryRequiredValue(session, "SELECT coalesce(host(inet_server_addr()), 'socket')");
     if ((await queryRequiredValue(session, "SELECT current_setting('fsync')")) !== 'on') {
       throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
     }
@@ -97,23 +98,24 @@ export async function inspectPostgresForSnapshot(
     if ((await queryRequiredValue(session, elsewhere)) !== '0') {
       throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
     }
-    if (await isLogOnAnotherVolume(session)) {
+    const isLogElsewhere = await isLogOnAnotherVolume(session);
+    if (isLogElsewhere === true) {
       throw new VolumeNotWhole(component, 'its server has `pg_wal` on another volume than its data folder');
     }
-    return { serverAddress };
+    return { address, isWalUnchecked: isLogElsewhere === undefined };
   } finally {
     await session.close();
   }
 }
 
 /**
- * SQL does not show links or mounts, so the server's shell compares the devices. False if this user may not run programs
- * there, or the server has no `stat`. The session cannot be used afterwards.
+ * SQL does not show links or mounts, so the server's shell compares the devices. Undefined if this user may not run
+ * programs there, or the server has no `stat`. The session cannot be used afterwards.
  */
-async function isLogOnAnotherVolume(session: Session): Promise<boolean> {
+async function isLogOnAnotherVolume(session: Session): Promise<boolean | undefined> {
   if ((await queryRequiredValue(session, "SELECT pg_has_role('pg_execute_server_program', 'USAGE')")) !== 't')
-    return false;
-  const compare = 'a=$(stat -Lc %d .) && b=$(stat -Lc %d pg_wal) || exit 0; [ $a = $b ] || exit 42';
+    return undefined;
+  const compare = 'a=$(stat -Lc %d .) && b=$(stat -Lc %d pg_wal) || exit 1; [ $a = $b ] || exit 42';
   try {
     await session.run(`COPY (SELECT WHERE false) TO PROGRAM '${compare}'`);
     return false;
@@ -121,7 +123,7 @@ async function isLogOnAnotherVolume(session: Session): Promise<boolean> {
     if (!(error instanceof CaptureFailed)) throw error;
     // Over TCP, the exit code is in the detail of the server's error, in the server's language.
     const { detail = error.message } = (error.cause ?? {}) as { readonly detail?: string };
-    return /\b42$/m.test(detail);
+    return /\b42$/m.test(detail) || undefined;
   }
 }
 

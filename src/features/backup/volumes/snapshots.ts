@@ -3,7 +3,7 @@ import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../.
 import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
-import { assertClaimCanBeSnapshotted } from '../../../io/volumes/preflight.ts';
+import { assertClaimCanBeSnapshotted, type InspectedServer } from '../../../io/volumes/preflight.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import {
@@ -19,21 +19,23 @@ export const openEbs = async () => (await import('../../../aws/volumes/open.ts')
 export const assertVolumeCanBeSnapshotted = async (
   volume: Volume,
   { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
-  serverAddress?: string,
+  server?: InspectedServer,
 ): Promise<unknown> =>
   'ebs' in volume
     ? (await openEbs()).look(volume)
-    : assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), serverAddress);
+    : assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), server);
 
 /** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
-export async function assertDatabaseVolumeSafeToSnapshot(
+export async function checkDatabaseVolume(
   component: string,
   source: PostgresSource,
   volume: Volume,
   options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
-): Promise<void> {
-  const { serverAddress } = await inspectPostgresForSnapshot(component, source, options);
-  await assertVolumeCanBeSnapshotted(volume, options, serverAddress);
+): Promise<InspectedServer> {
+  const found = await inspectPostgresForSnapshot(component, source, options);
+  const server = { ...found, isWalUnchecked: found.isWalUnchecked && volume.hasWal !== true };
+  await assertVolumeCanBeSnapshotted(volume, options, server);
+  return server;
 }
 
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */

@@ -124,6 +124,29 @@ nodes:
     expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining('pg_wal') } });
   });
 
+  test('a pod with two volumes is refused if the login cannot locate pg_wal, unless the config says where it is', async () => {
+    const admin = await connectPostgres(server.url('postgres'));
+    await admin.query(`CREATE ROLE reader LOGIN PASSWORD '${server.password}' IN ROLE pg_read_all_data`);
+    await admin.end();
+    const options = {
+      cwd: folder,
+      env: { ...env(), PARTICIPANT: server.url('participant').replace('//postgres:', '//reader:') },
+    };
+    expect((await runCli(['doctor', '--json'], options)).stdout).toContain('cannot see whether `pg_wal`');
+    await mkdir(inCluster('claims/pg-wal'));
+    const refused = await runCli(['backup', '--json'], options);
+    const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
+    await writeFile(join(folder, 'wal.yaml'), config.replace('claim: pg-data', '$&, hasWal: true'));
+    const confirmed = await runCli(['doctor', '--json', '--config', 'wal.yaml'], options);
+    await rm(inCluster('claims/pg-wal'), { recursive: true });
+    expect(refused.json()).toMatchObject({
+      code: 'CANNOT_SNAPSHOT',
+      error: { message: expect.stringContaining('also mounts pg-wal') },
+    });
+    expect(confirmed.stdout).toContain('backed up by snapshots');
+    expect(confirmed.stdout).not.toContain('cannot see whether');
+  });
+
   test('two databases on one volume share one snapshot, taken while a writer is connected', async () => {
     const config = (await readFile(join(folder, 'ledgerhold.yaml'), 'utf8'))
       .replace(/ +quiesce.*\n/, '')
