@@ -62,6 +62,7 @@ export function buildPgBackRestRestoreSteps({ stanza, data, recovery, parts, at 
   const restore = [
     `${backrest} ${target.options} --target-action=promote${timeline}`,
     `--repo=${recovery.repo} --set=${quoteShellArg(recovery.backup)} --recovery-option=${RESTORED_TO}=${time}`,
+    `--tablespace-map-all=${quoteShellPath(`${restoreDir}-tablespaces`)}`,
     // WAL archiving stays off, so that the restored server cannot write to the archive before it is verified.
     '--archive-mode=off restore',
   ].join(' ');
@@ -72,7 +73,10 @@ export function buildPgBackRestRestoreSteps({ stanza, data, recovery, parts, at 
   return {
     restore: [
       { run: `# ${server}: stop PostgreSQL, and its standbys`, why: `its folder ${data} stays as it is` },
-      { run: `mkdir -p -m 700 ${folder} && ${restore}`, why: `${there}: back to ${time}` },
+      {
+        run: `mkdir -p -m 700 ${folder} && ${restore}`,
+        why: `${there}: back to ${time}. The folder must be empty, and on a persistent disk with room for the whole server: if ${data} is a mount point, first mount a new volume as this folder`,
+      },
       { run: `# there: start PostgreSQL with data_directory = ${restoreDir}`, why: 'it reads its log up to that time' },
     ],
     archive: [
