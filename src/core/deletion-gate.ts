@@ -1,5 +1,5 @@
 import { defineError } from './errors.ts';
-import { findKeyTest, findRestoreTest, getReadAt } from './evidence/queries.ts';
+import { findFailureOnFullBackup, findKeyTest, findRestoreTest, getReadAt } from './evidence/queries.ts';
 import { type Evidence, NO_EVIDENCE, type VaultRole } from './evidence/record.ts';
 
 /** The vault belongs to another network. */
@@ -20,6 +20,8 @@ export interface StoredBackup {
   readonly isWhole: boolean;
   /** Whether its order is verified, and its data is known to exist. Default: true. */
   readonly isVerified?: boolean;
+  /** As `listFullLabels` returns them. */
+  readonly fullLabels?: readonly string[];
   /** As `getRecipients` returns them. */
   readonly recipients?: string | undefined;
   /** For a damaged backup: whether the other vault has all that it lacks here. Absent if not, or without such a vault. */
@@ -49,7 +51,11 @@ export function listDeletionRefusals(request: DeletionRequest): ReadonlyMap<numb
     backup && refusals.set(backup.seq, [...(refusals.get(backup.seq) ?? []), reason]);
 
   const whole = backups.filter(({ isWhole }) => isWhole).sort((a, b) => b.seq - a.seq);
-  const usable = whole.filter(({ seq, isVerified = true }) => isVerified && !findRestoreTest(evidence, seq)?.failure);
+  // A test that failed on a later incremental backup may have met damage in any backup before it.
+  const usable = whole.filter(
+    ({ seq, isVerified = true, fullLabels = [] }) =>
+      isVerified && !(findRestoreTest(evidence, seq) ?? findFailureOnFullBackup(evidence, fullLabels))?.failure,
+  );
   const opened = usable.find((backup) => findKeyTest(evidence, backup)?.opened);
   const read = usable.find(({ seq }) => getReadAt(evidence, { seq }, store.role));
   const restored = usable.find(({ seq }) => findRestoreTest(evidence, seq));

@@ -135,9 +135,12 @@ nodes:
     for (const command of ['list', 'verify'])
       expect(await runCli([command], options)).toMatchObject({ exit: 1, stdout: expect.stringMatching(GONE) });
     const unreachable = { cwd, env: { ...options.env, PGBACKREST_REPO1_PATH: join(cwd, 'not-mounted') } };
-    for (const command of ['list', 'verify'])
+    expect((await runCli(['restore', 'plan', '--out', 'unseen.json'], unreachable)).stderr).toContain(
+      'cannot check whether',
+    );
+    for (const [command, exit] of Object.entries({ list: 0, verify: 3 }))
       expect(await runCli([command], unreachable)).toMatchObject({
-        exit: 0,
+        exit,
         stdout: expect.stringContaining('cannot check whether'),
       });
     await rm(join(cwd, 'vault'), { recursive: true });
@@ -232,6 +235,23 @@ nodes:
     expect(await succeed('restore', 'test')).toContain('bank/3');
     expect(await succeed('prune', '--damaged', '--verbose')).toMatch(/bank\/2 +removed/);
     await succeed('list');
+  });
+
+  test('nothing relies or builds on a full pgBackRest backup that has failed its restore test', async () => {
+    await rm(join(cwd, 'vault'), { recursive: true });
+    await succeed('backup', '--slot', 'good');
+    await configure('app', VIA, 'backup: true, fullEvery: 1 second');
+    await succeed('backup', '--slot', 'damaged');
+    await rm(join(getBackupFolder('app'), (await listLabels('app')).at(-1) ?? '', 'bundle/1'));
+    await configure();
+    await succeed('backup', '--slot', 'incremental');
+    expect((await run('restore', 'test', '--set', 'bank/2')).text).toContain('is damaged');
+    await succeed('prune');
+    expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/1"/);
+    expect(await succeed('restore', 'plan', '--out', 'older.json')).toContain('it builds on backup 2');
+    await succeed('backup', '--slot', 'repaired');
+    expect((await listLabels('app')).at(-1)).toMatch(/F$/);
+    expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/4"/);
   });
 };
 

@@ -46,6 +46,19 @@ export const findKeyTest = (
 export const findRestoreTest = ({ restores }: Evidence, seq: number): RestoreTest | undefined =>
   restores.find((each) => each.seq === seq);
 
+/** The first failed test that names one of these full pgBackRest backups, or an incremental backup on it. */
+export const findFailureOnFullBackup = (
+  { restores }: Evidence,
+  fullLabels: readonly string[],
+): RestoreTest | undefined => restores.find(({ failure }) => fullLabels.some((label) => failure?.includes(label)));
+
+/** Why a backup will not load: its own test failed, or it is untested and builds on one that failed. */
+export function explainFailedTest(evidence: Evidence, seq: number, fullLabels: readonly string[]): string | undefined {
+  const test = findRestoreTest(evidence, seq) ?? findFailureOnFullBackup(evidence, fullLabels);
+  if (test?.failure === undefined || test.seq > seq) return undefined;
+  return `${test.seq === seq ? 'its' : `it builds on backup ${test.seq}, whose`} restore test failed: ${test.failure}`;
+}
+
 /** The test of the newest backup that has loaded. */
 export const findLastGoodRestore = ({ restores }: Evidence): RestoreTest | undefined =>
   restores.findLast(({ failure }) => failure === undefined);

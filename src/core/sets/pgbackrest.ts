@@ -52,3 +52,12 @@ export function getPhysicalBackupId(manifest: Pick<Manifest, 'facts'>, component
 
 export const listPhysicalBackupIds = (manifest: Pick<Manifest, 'facts' | 'components'>): string[] =>
   manifest.components.flatMap(({ component }) => getPhysicalBackupId(manifest, component) ?? []);
+
+/** The label of an incremental backup begins with that of its full backup. */
+const getFullLabel = (label: string): string => label.replace(/_.*/, '');
+
+/** The labels of the full backups that a set is, or builds on. */
+export const listFullLabels = (manifest: Pick<Manifest, 'facts' | 'components'>): string[] =>
+  manifest.components
+    .flatMap(({ component }) => findPgBackRestReference(manifest, component)?.label ?? [])
+    .map(getFullLabel);

@@ -12,6 +12,7 @@ import { openSession } from '../../io/postgres/sessions/session.ts';
 import type { Archive } from '../../io/postgres/wal/archive.ts';
 import { readArchiver, type WalArchiverStatus } from '../../io/postgres/wal/archiver.ts';
 import { createPgBackRestClient } from '../../io/postgres/wal/backrest.ts';
+import { listBackups, type Repository } from '../../io/postgres/wal/repository.ts';
 import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
 import {
   type ArchivedServer,
@@ -20,6 +21,7 @@ import {
   readServerArchive,
 } from '../restore/plan/wal/servers.ts';
 import { formatSeconds } from '../shared/format.ts';
+import { getDatabaseRepositories } from '../shared/pgbackrest.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Checks that pgBackRest has a complete and current archive of every server for which the config names one. */
@@ -35,7 +37,8 @@ export const archivesCheck: Check = {
         if (server === undefined || seen.has(getServerKey(server))) continue;
         seen.add(getServerKey(server));
         const id = `${node.name}/${component}`;
-        findings.push(...(await catchErrorAsFinding(() => checkArchive(ctx, id, server, source))));
+        const own = getDatabaseRepositories(node).get(component);
+        findings.push(...(await catchErrorAsFinding(() => checkArchive(ctx, id, server, source, own))));
       }
     }
     return findings;
@@ -47,6 +50,7 @@ async function checkArchive(
   id: string,
   server: ArchivedServer,
   source: PostgresSource,
+  ownRepository: Repository | undefined,
 ): Promise<CheckFinding[]> {
   const environment = ctx.childEnv;
   const archiver = await queryWalArchiverStatus(source, environment);
@@ -62,6 +66,8 @@ async function checkArchive(
       ),
     ];
   const archiveProblems = await catchErrorAsFinding(async () => {
+    if (ownRepository && (await listBackups(ownRepository, { environment })).length === 0)
+      return [toWarnFinding(`${id}: pgBackRest has no backup yet`, 'Run `ledgerhold backup`.')];
     const archive = await readServerArchive(ctx, server);
     return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
   });

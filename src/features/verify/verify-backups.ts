@@ -1,3 +1,4 @@
+import { isPgBackRestId } from '../../core/sets/pgbackrest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
@@ -117,11 +118,17 @@ async function resolveSetSelectionOptions(
   return { sets: ids };
 }
 
-/** Anyone with a copy of the vault can verify it, so physical backups that are out of reach are only noted. */
+/**
+ * Anyone with a copy of the vault can verify it, so physical backups that are out of reach are only noted. But the
+ * config's own pgBackRest repository must answer: one that was emptied looks like one that is out of reach.
+ */
 function createLenientVerifier(ctx: VaultContext): NonNullable<VerifyOptions['findOutsideData']> {
   const verify = createPhysicalBackupVerifier(ctx);
+  const mustAnswer = (id: string) => isPgBackRestId(id) && ctx.access.vault === undefined;
   return async (set) =>
-    (await verify(set)).map((each) => (each.level === 'unknown' ? { ...each, level: 'note' } : each));
+    (await verify(set)).map((each) =>
+      each.level === 'unknown' && !mustAnswer(each.about) ? { ...each, level: 'note' } : each,
+    );
 }
 
 const GIB = 2 ** 30;

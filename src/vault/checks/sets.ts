@@ -1,4 +1,4 @@
-import { findRestoreTest, listDamage } from '../../core/evidence/queries.ts';
+import { explainFailedTest, listDamage } from '../../core/evidence/queries.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
@@ -6,6 +6,7 @@ import { findTooOldObjection } from '../../core/restore/choose-set.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { listFullLabels } from '../../core/sets/pgbackrest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -99,8 +100,8 @@ async function findRejection(
   const evidence = await readEvidence(node);
   const [damage] = listDamage(evidence, status);
   if (damage !== undefined) return { cause: 'damaged', text: damage.text };
-  const { failure } = findRestoreTest(evidence, status.seq) ?? {};
-  if (failure !== undefined) return { cause: 'test-failed', text: `its restore test failed: ${failure}` };
+  const failure = explainFailedTest(evidence, status.seq, listFullLabels(manifest));
+  if (failure !== undefined) return { cause: 'test-failed', text: failure };
   if (archived[0] !== undefined) return { cause: 'archived', text: describeArchived(archived[0]) };
   const lacking = databases.filter((name) => !manifest.components.some(({ component }) => component === name));
   const changes = [

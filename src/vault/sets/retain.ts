@@ -8,7 +8,12 @@ import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
-import { getPhysicalBackupId, isPgBackRestId, listPhysicalBackupIds } from '../../core/sets/pgbackrest.ts';
+import {
+  getPhysicalBackupId,
+  isPgBackRestId,
+  listFullLabels,
+  listPhysicalBackupIds,
+} from '../../core/sets/pgbackrest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import {
   decideRetention,
@@ -247,6 +252,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
     seq: set.seq,
     isWhole: index < intact.length,
     isVerified: set.verdict === 'proven' && (isTakenOnTrust || findUnlistedBackup(set.stored, request) === undefined),
+    fullLabels: listFullLabels(set.stored.manifest.value),
     recipients: getRecipients(set.stored.manifest.value),
     isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
   }));

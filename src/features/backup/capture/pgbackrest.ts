@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
+import { findFailureOnFullBackup } from '../../../core/evidence/queries.ts';
 import { toInstant } from '../../../core/names.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import { formatPgBackRestId, PGBACKREST_BACKUP, PGBACKREST_FACT } from '../../../core/sets/pgbackrest.ts';
@@ -12,9 +13,11 @@ import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import {
   assertBackupWithinLog,
   assertStanzaFitsServer,
+  type Backup,
   queryLogPosition,
   takeBackup,
 } from '../../../io/postgres/wal/repository.ts';
+import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
 import type { LocalCapture } from './captures.ts';
@@ -36,12 +39,15 @@ export function createPgBackRestCaptures(prepared: PreparedNode, ports: CaptureP
     const { repository } = describe(first.component);
     const { stanza, repo, data, fullEvery } = repository;
     progress({ bytes: 0, message: `pgBackRest backs up ${stanza}` });
-    const fullSince = new Date(clock.now().getTime() - fullEvery * 1000);
+    const now = clock.now();
+    const evidence = await readEvidenceWithKeys(ports.vault, [], first.node, now);
+    const canBuildOn = (full: Backup) =>
+      full.timestamp.stop + fullEvery > now.getTime() / 1000 && !findFailureOnFullBackup(evidence, [full.label]);
     const options = { environment, signal };
     const logPositions = new Map<PostgresSource, string>();
     for (const [component, source] of prepared.databases)
       if (getServer(component) === server) logPositions.set(source, await queryLogPosition(source, options));
-    const backup = await takeBackup(repository, first, fullSince, options);
+    const backup = await takeBackup(repository, first, canBuildOn, options);
     for (const [source, before] of logPositions)
       assertBackupWithinLog(stanza, backup, before, await queryLogPosition(source, options));
     const { label, info } = backup;

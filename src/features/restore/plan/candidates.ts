@@ -1,10 +1,12 @@
-import { findRestoreTest } from '../../../core/evidence/queries.ts';
+import { explainFailedTest } from '../../../core/evidence/queries.ts';
 import type { Damage } from '../../../core/evidence/record.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Candidate } from '../../../core/restore/choose-set.ts';
+import { listFullLabels } from '../../../core/sets/pgbackrest.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
+import { readManifest } from '../../../vault/manifests.ts';
 import { listRecordedDamage, toDamageFinding } from '../../../vault/verify/recorded-damage.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
@@ -31,8 +33,11 @@ export async function addEvidence(node: string, reports: readonly SetReport[], o
   return mapConcurrent(reports, async (stored) => {
     const report = await addDamage(stored);
     const candidate = toCandidate(report);
-    const { failure } = findRestoreTest(evidence, candidate.seq) ?? {};
-    const doubts = failure === undefined ? [] : [`its restore test failed: ${failure}`];
+    const { seq, damage } = candidate;
+    const followsFailure = evidence.restores.some((test) => test.failure !== undefined && test.seq < seq);
+    const manifest = followsFailure && damage === undefined ? await readManifest(vault, node, seq) : undefined;
+    const failure = explainFailedTest(evidence, seq, manifest ? listFullLabels(manifest.value) : []);
+    const doubts = failure === undefined ? [] : [failure];
     return { report, candidate: { ...candidate, doubts } satisfies Candidate };
   });
 }

@@ -21,7 +21,7 @@ import {
 
 export const PgBackRestDamaged = defineError('PgBackRestDamaged', 'violation', (label: string, why: string) => [
   `pgBackRest’s backup ${label} is damaged: ${why}`,
-  'Run `pgbackrest verify`, then `pgbackrest --type=full backup`: later incremental backups may share the damage.',
+  'Run `pgbackrest verify`, then `ledgerhold backup`, which will not build on this one.',
 ]);
 
 /** pgBackRest's errors for a wrong checksum or format, and for a file that is missing from a backup. */

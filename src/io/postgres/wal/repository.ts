@@ -90,12 +90,21 @@ async function readInfo(repository: Repository, options: RepositoryOptions) {
 }
 
 /** Oldest first. `info` reads only an index, so the folders are listed too. */
-async function listBackups(repository: Repository, options: RepositoryOptions) {
+export async function listBackups(repository: Repository, options: RepositoryOptions) {
   const { backup: backups } = await readInfo(repository, options);
   if (backups.length === 0) return [];
-  const list = ['repo-ls', `backup/${repository.stanza}`];
-  const folders = await queryJson(repository, list, z.record(z.string(), z.unknown()), options);
-  const exists = (label: string) => label in folders && backups.some((each) => each.label === label);
+  const list = (path = '') =>
+    queryJson(
+      repository,
+      ['repo-ls', `backup/${repository.stanza}${path}`],
+      z.record(z.string(), z.unknown()),
+      options,
+    );
+  const folders = new Set(Object.keys(await list()));
+  // A cleanup of files leaves their folders. Looking into every one would start hundreds of programs behind `via`.
+  for (const { label } of backups.filter((each) => each.type === 'full' || each === backups.at(-1)))
+    if (folders.has(label) && !('backup.manifest' in (await list(`/${label}`)))) folders.delete(label);
+  const exists = (label: string) => folders.has(label) && backups.some((each) => each.label === label);
   return backups.map((each) => ({
     ...each,
     isPresent: [each.label, ...(each.reference ?? [])].every(exists),
@@ -145,16 +154,16 @@ const ANNOTATION = 'ledgerhold';
 /** Once the newest full backup has expired, pgBackRest refuses to add to an older one. */
 const LABEL_TOO_OLD = /is not later than latest backup label/;
 
-/** Takes an incremental backup, or a full one if none is newer than `fullSince` or the newest backup has vanished. */
+/** Takes an incremental backup, or a full one if it cannot build on the last full one or the newest has vanished. */
 export async function takeBackup(
   repository: Repository,
   { network, node, slot, fence }: VolumeAttempt,
-  fullSince: Date,
+  canBuildOn: (full: Backup) => boolean,
   options: RepositoryOptions,
 ): Promise<Backup> {
   const earlier = await listBackups(repository, options);
-  const lastFull = earlier.findLast(({ type }) => type === 'full')?.timestamp.stop ?? 0;
-  const type = earlier.at(-1)?.isPresent === true && lastFull * 1000 > fullSince.getTime() ? 'incr' : 'full';
+  const lastFull = earlier.findLast(({ type }) => type === 'full');
+  const type = earlier.at(-1)?.isPresent === true && lastFull && canBuildOn(lastFull) ? 'incr' : 'full';
   const attempt = [network, node, slot, fence].join('/');
   // With its own copy of the log, a backup does not depend on the archive. Our retention decides what expires.
   const args = ['--archive-check', '--archive-copy', '--no-expire-auto', '--start-fast'];

@@ -12,6 +12,7 @@ afterEach(() => rm(folder, { recursive: true }));
 const SCRIPT = `cd "$1"; shift
 case "$*" in
   *info) printf '[{"status":{"code":0,"message":"ok"},"db":[{"id":1,"system-id":1}],"backup":[%s]}]' "$(paste -sd, backups)" ;;
+  *backup/db/*) [ -e "emptied-\${7##*/}" ] && echo '{"bundle":{}}' || echo '{"backup.manifest":{}}' ;;
   *repo-ls*) echo '{"F1":{},"I1":{},"I2":{},"F2":{}}' ;;
   *expire) label=\${4#--set=}; grep -v "\\"$label\\"" backups > rest; mv rest backups ;;
 esac`;
@@ -62,6 +63,12 @@ test('a pgBackRest backup that someone else took is kept, with all that it depen
 test('a pgBackRest incremental backup does not count as ready once its full backup has expired', async () => {
   const { snapshots } = await createRepository({ I1: ['F1'], F2: [] });
   expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, true]);
+});
+
+test('pgBackRest backups do not count as ready if only the folders of their full backup are left', async () => {
+  await writeFile(join(folder, 'emptied-F1'), '');
+  const { snapshots } = await createRepository(CHAINS);
+  expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, false, false, true]);
 });
 
 test('the error names pgbackrest if it is not installed', async () => {

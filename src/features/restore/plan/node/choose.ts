@@ -1,5 +1,6 @@
 import { ACCEPTABLE_HAZARDS, type PassedOver } from '../../../../core/restore/choose-set.ts';
 import { LogMissing, type Point } from '../../../../core/restore/points.ts';
+import { isPgBackRestId } from '../../../../core/sets/pgbackrest.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { requireSetBySelector } from '../../../../vault/manifests.ts';
 import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../../vault/verify/verified-set.ts';
@@ -77,6 +78,8 @@ export async function chooseNodeSet(
     return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
   });
   const verified = await verifySetStructureAndLoad(node, choice.chosen.seq, verify);
+  for (const { level, about, text } of (await verify.verifySnapshots?.(verified.manifest.value)) ?? [])
+    if (level === 'unknown' && isPgBackRestId(about)) ctx.report({ type: 'warning', message: text });
   return { set: verified, accepted, vault, now, configured, verify, points, network, passedOver: choice.passedOver };
 }
 
