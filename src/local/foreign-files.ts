@@ -24,8 +24,12 @@ const SYSTEM_FILE_NAMES = new Set([
   'desktop.ini',
   'Thumbs.db',
 ]);
+
+/** Begins the names of the files with which a disk is probed. They exist for a moment, or remain after a kill. */
+export const PROBE_PREFIX = '.ledgerhold-probe-';
+
 export const isSystemFile = (name: string): boolean =>
-  SYSTEM_FILE_NAMES.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
+  SYSTEM_FILE_NAMES.has(name) || name.startsWith(PROBE_PREFIX) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
 
 /** Rejects with `FolderTaken` if the folder has files that do not belong to a vault. */
 export async function assertOnlyVaultFiles(folder: string): Promise<void> {

@@ -7,6 +7,7 @@ import { UNFINISHED } from '../vault/keys.ts';
 import { findNearestExistingPath } from './disk.ts';
 import { ignoreOrTranslateDiskErrors, translateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
+import { PROBE_PREFIX } from './foreign-files.ts';
 
 /** Length of the longest file name in a vault: that of the file in which one signing key signs another. */
 const MAX_NAME_LENGTH = 145;
@@ -20,7 +21,7 @@ export async function assertFileSystemSupportsVault(path: string): Promise<void>
   const unfinished = join(path, UNFINISHED);
   const found = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(unfinished));
   const folder = found?.isDirectory() === true ? unfinished : await findNearestExistingPath(path);
-  const getProbePath = (name: string) => join(folder, `.ledgerhold-${name}-${randomUUID()}`);
+  const getProbePath = (name: string) => join(folder, `${PROBE_PREFIX}${name}-${randomUUID()}`);
   await createAndRemoveFile(folder, getProbePath('try'));
   const timed = getProbePath('2026-11-21T08:00:00Z');
   if (!(await canCreateFile(timed))) throw createNoColonsError(folder);
