@@ -85,8 +85,12 @@ const ENCODED = /%[\da-z]{2}/i;
 export function encodeUrlPassword(urlText: string): string {
   const [, scheme = '', userinfo = '', server = ''] = USERINFO_AND_SERVER.exec(urlText) ?? [];
   const odd = /[/?#]|%(?![\da-f]{2})/i.exec(userinfo)?.[0];
-  // If the URL has a user before the first / or ?, that character is a delimiter, not part of the password.
-  if (odd === undefined || (odd !== '%' && URL.parse(urlText)?.username)) return urlText;
+  if (odd === undefined) return urlText;
+  if (odd !== '%' && URL.parse(urlText)?.username) {
+    // The last @ is in a parameter. Otherwise a guess could take a part of the password for the host.
+    if (URL_PARAMETERS.some((name) => userinfo.includes(`?${name}=`))) return urlText;
+    throw createUrlError('it has more than one @; in a password write @ as %40, / as %2F, ? as %3F, # as %23');
+  }
   if (ENCODED.test(userinfo)) {
     throw createUrlError(
       `its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`,

@@ -147,6 +147,15 @@ describe('an unencoded password in the address', () => {
     expect(refused).not.toThrow(password);
   });
 
+  test.each(['p@secret/w#r?d', 'p@secret/word', 'p@secret?word', 'p@secret#word'])(
+    'no part of the password %s is taken for a host',
+    (password) => {
+      const parse = () => parseConnection({ url: `postgres://node:${password}@db/app` });
+      expect(parse).toThrow('@ as %40');
+      expect(parse).not.toThrow('secret');
+    },
+  );
+
   test('an @ in the address’s parameters is not mistaken for a password', () => {
     const given = 'postgres://node@db/app?sslmode=verify-full&sslrootcert=/home/me@work/ca.pem';
     expect(parseConnection({ url: given })).toMatchObject({ host: 'db', sslRootCert: '/home/me@work/ca.pem' });
