@@ -13,10 +13,10 @@ const quote = (text: string): string => JSON.stringify(escapeSpecifiers(text));
 
 /**
  * Writes the example's systemd unit beside the config, for this user and this installation. Resolves to its path, or to
- * null if a file has that name.
+ * null if another file has that name.
  */
 export async function writeServiceUnit(
-  { actor, childEnv }: BaseContext,
+  { actor, childEnv, report }: BaseContext,
   configFile: string,
   vaultFolder: string | undefined,
 ): Promise<string | null> {
@@ -42,5 +42,8 @@ export async function writeServiceUnit(
     .replace(/\.ya?ml$/, '')
     .replace(/[^\w.-]/g, '-');
   const file = join(folder, `${name === 'ledgerhold' ? name : `ledgerhold-${name}`}.service`);
-  return (await writeIfAbsent(file, unit)) ? file : null;
+  if ((await writeIfAbsent(file, unit)) || (await readFile(file, 'utf8').catch(() => '')) === unit) return file;
+  const message = `${file} was left as it is. Check that it has ReadWritePaths=${settings['ReadWritePaths']}`;
+  report({ type: 'warning', message });
+  return null;
 }

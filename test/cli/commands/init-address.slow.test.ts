@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { startValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
@@ -13,19 +13,31 @@ import {
 import { PROGRAM, waitForResult } from '../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { startToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
-import { startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
+import { connectPostgres, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
 
-const run = (cwd: string, args: string[], env = {}) =>
-  waitForResult(spawn(process.execPath, [PROGRAM, ...args], { cwd, env: { ...process.env, ...env } }));
+const start = (cwd: string, args: string[], env = {}) =>
+  spawn(process.execPath, [PROGRAM, ...args], { cwd, env: { ...process.env, ...env } });
+const run = (...args: Parameters<typeof start>) => waitForResult(start(...args));
+
+/** Resolves to the log. */
+async function serveUntil(line: RegExp, cwd: string, env: object): Promise<string> {
+  const serve = start(cwd, ['serve'], env);
+  const ended = waitForResult(serve);
+  let log = '';
+  serve.stderr.on('data', (text: string) => {
+    log += text;
+    if (line.test(log) && !serve.killed) serve.kill();
+  });
+  return (await ended).stderr;
+}
 
 /** Resolves to the output of `init`, and the config. */
 async function expectProtected(cwd: string, args: string[], env = {}): Promise<string> {
   const init = await run(cwd, ['init', ...args], env);
   expect(init).toMatchObject({ status: 0, stdout: expect.stringContaining('systemctl enable') });
-  expect(await run(cwd, ['serve', '--once'], env)).toMatchObject({
-    status: 0,
-    stderr: expect.stringMatching(/restore test.*passed/),
-  });
+  const log = await serveUntil(/restore test.*passed|_FAILED raised/, cwd, env);
+  expect(log).toMatch(/restore test.*passed/);
+  expect(log).not.toContain(' raised');
   const { findings } = JSON.parse((await run(cwd, ['doctor', '--json'], env)).stdout);
   expect(findings.filter(({ level, check }: Record<string, string>) => level !== 'ok' && check !== 'machine')).toEqual(
     [],
@@ -59,6 +71,16 @@ describeWithPostgres('init with an address', () => {
     expect(text).toContain('Canton participant');
     expect(text).not.toContain(password);
     expect(await run(folder.path, ['init', url])).toMatchObject({ status: 2 });
+    await rm(join(folder.path, 'ledgerhold.yaml'));
+    const admin = await connectPostgres(url);
+    await admin.query(`CREATE ROLE plain LOGIN PASSWORD '${password}'`);
+    const plain = url.replace(/\/\/\w+:/, '//plain:').replace(/\/\w+$/, '');
+    expect((await run(folder.path, ['init', plain])).stderr).toContain('that plain can read');
+    await admin.query('GRANT pg_read_all_data TO plain');
+    await admin.end();
+    const { stderr } = await run(folder.path, ['init', plain, '--vault', 'other']);
+    expect(stderr).toContain('ALTER ROLE plain CREATEDB');
+    expect(stderr).toContain('ledgerhold.service was left as it is');
   });
 
   test('init sets up backups for a Splice validator, given only its participant’s database and its API', async () => {

@@ -3,6 +3,7 @@ import { delimiter, join } from 'node:path';
 import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../../core/json.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
+import { RpcRefused } from '../../../io/json-rpc-errors.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import { CLIENTS, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
@@ -70,7 +71,13 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   const batch = await createJsonRpcClient({ ...endpoint, http })(
     [{ method: 'web3_clientVersion', params: [] }],
     signal,
-  );
+  ).catch((error: unknown) => {
+    if (!(error instanceof RpcRefused)) throw error;
+    throw new NodeNotFound(
+      error.message,
+      'Check the address and its login. For a Splice validator, also give its database’s address.',
+    );
+  });
   const [answer] = batch.kind === 'answers' ? batch.outcomes : [];
   const version = answer !== undefined && 'result' in answer ? String(answer.result) : '';
   const client = detectClientFromVersionText(version) ?? CLIENTS.find((name) => name === fallback);
@@ -88,7 +95,8 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
   const file =
     given ?? (existsSync(ctx.resolvePath(GENESIS)) ? GENESIS : await ctx.ask?.('Path of the chain’s genesis file: '));
   if (file === undefined || file === '') {
-    const message = 'Without the genesis file, the chain cannot be restored or tested. Name it as `restore.genesis`.';
+    const message =
+      'Without the genesis file, the chain cannot be restored or tested. Add `restore: { genesis: FILE }` to the config’s node.';
     ctx.report({ type: 'warning', message });
     return undefined;
   }

@@ -27,6 +27,9 @@ const LIST_DATABASES = `SELECT datname, current_setting('server_version_num')::i
   EXISTS (SELECT FROM pg_stat_activity a WHERE a.datid = d.oid AND a.usesysid IS NOT NULL AND a.application_name <> 'ledgerhold')
   FROM pg_database d WHERE datallowconn AND NOT datistemplate ORDER BY datname`;
 
+const ROLE_WITHOUT_CREATEDB =
+  'SELECT quote_ident(rolname) FROM pg_roles WHERE rolname = current_user AND NOT (rolsuper OR rolcreatedb)';
+
 /**
  * Finds the Canton databases at the addresses: all of a server, or the named one. A participant and the apps on its
  * server that read from it are always found together, because one restored without the other forks.
@@ -97,13 +100,21 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   const list = (url: string) =>
     withSession(url, async (session) => {
       await assertNotReplica(session, parse(url));
-      return { url, rows: await session.queryRows(LIST_DATABASES) };
+      return {
+        url,
+        rows: await session.queryRows(LIST_DATABASES),
+        limitedRoles: await session.queryRows(ROLE_WITHOUT_CREATEDB),
+      };
     });
   const given = toDatabaseUrl(address);
   const { host, port, user, database, password } = parse(given);
   const first =
     password === undefined ? setPassword(given, ctx.childEnv['PGPASSWORD']?.replace(/[\r\n]+$/, '') ?? '') : given;
-  const { url: login, rows } = await list(first)
+  const {
+    url: login,
+    rows,
+    limitedRoles,
+  } = await list(first)
     .catch(async (error: unknown) => {
       if (!(error instanceof WrongPassword) || ctx.ask === undefined) throw error;
       return list(setPassword(given, await ctx.ask(`Password of ${user} at ${host}: `, { isSecret: true })));
@@ -129,11 +140,18 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
     if (recognized)
       found.push({ ...recognized, name, url, key, major: Number(major), isWanted, isInUse: inUse === 't' });
   }
-  if (found.some(({ isWanted }) => isWanted)) return found;
+  if (found.some(({ isWanted }) => isWanted)) {
+    for (const [role] of limitedRoles)
+      ctx.report({
+        type: 'warning',
+        message: `A restore must create a database. As a superuser of ${host}, run: ALTER ROLE ${role} CREATEDB;`,
+      });
+    return found;
+  }
   throw new NodeNotFound(
-    `${database === 'postgres' ? 'the server' : `the database ${database}`} at ${host}:${port} has no data of a Canton or Splice node`,
+    `${database === 'postgres' ? 'the server' : `the database ${database}`} at ${host}:${port} has no data of a Canton or Splice node that ${user} can read`,
     found.length === 0
-      ? 'Give the address from the node’s own storage settings. A new node must have started once.'
+      ? 'Give the address and user from the node’s own storage settings. A new node must have started once.'
       : `Name one of these, or no database for all: ${found.map(({ name }) => name).join(', ')}.`,
   );
 }

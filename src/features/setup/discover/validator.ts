@@ -1,4 +1,4 @@
-import { UnsafeAuthRefused } from '../../../io/oauth.ts';
+import { CredentialsRefused, UnsafeAuthRefused } from '../../../io/oauth.ts';
 import { fetchIdentities } from '../../../protocols/splice/identities.ts';
 import { NotAnAdministrator } from '../../../protocols/splice/identities-errors.ts';
 import { ServiceUrl } from '../../../protocols/values.ts';
@@ -61,6 +61,12 @@ export async function findIdentities(
   if (!ServiceUrl.safeParse(tokenUrl).success) throw new UsageError('the token URL is not a web address', SIGN_IN);
   const client = { tokenUrl, clientId: await require(request.clientId, 'client id'), audience };
   const secret = await require(ctx.childEnv['VALIDATOR_CLIENT_SECRET'], 'client secret', true);
-  await tryLogin({ ...client, clientSecret: async () => secret }, tokenUrl);
+  await tryLogin({ ...client, clientSecret: async () => secret }, tokenUrl).catch((error: unknown) => {
+    if (!(error instanceof CredentialsRefused)) throw error;
+    throw new UsageError(
+      error.message,
+      `Check --client-id, VALIDATOR_CLIENT_SECRET, and --audience, which was ${audience}.`,
+    );
+  });
   return { url, auth: { ...client, clientSecret: addSecret(files, `${name}-client-secret`, secret) } };
 }
