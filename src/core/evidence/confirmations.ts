@@ -48,7 +48,8 @@ export function judgeKey(evidence: Evidence, manifest: Manifest, now: Date): Con
   const known = evidence.keys.findLast((each) => each.opened && each.recipients !== undefined && each.seq < seq);
   const isKnownLeftOut = known?.recipients?.split(' ').every((each) => recipients?.split(' ').includes(each) === false);
   const changedIn = facts[RECIPIENTS_CHANGED_IN];
-  if (changedIn === undefined && isKnownLeftOut !== true) return { state: 'never', text: 'key never confirmed' };
+  if (changedIn === undefined && isKnownLeftOut !== true)
+    return { state: 'never', text: 'decryption key never tested' };
   const when = changedIn === undefined ? `after ${formatSetId(node, known?.seq ?? 0)}` : `with ${node}/${changedIn}`;
   return { state: 'bad', text: `the recipients changed ${when}, and no key has opened a backup since` };
 }

@@ -138,7 +138,7 @@ function toReport(results: readonly CheckResult[]): DoctorReport {
   const isFirst = createFirstOccurrenceFilter(({ text }: CheckFinding) => text);
   // The warning about an identity on this machine already says to test the copy that is kept.
   const hasIdentityHere = results.some(({ findings }) => findings.some(({ code }) => code === IDENTITY_HERE));
-  const isCovered = ({ text }: CheckFinding) => hasIdentityHere && text.endsWith(': key never confirmed');
+  const isCovered = ({ text }: CheckFinding) => hasIdentityHere && text.endsWith(': decryption key never tested');
   const checks = results.map((result) => ({
     ...result,
     findings: result.findings.filter((finding) => finding.level === 'ok' || (isFirst(finding) && !isCovered(finding))),

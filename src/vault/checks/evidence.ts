@@ -81,7 +81,7 @@ export const confirmationsCheck: VaultCheck = {
       ? formatTestCommand(node, recovery)
       : open.some((each) => each === keyConfirmed)
         ? `\`ledgerhold verify --deep --identity FILE\``
-        : `\`ledgerhold verify${node.kind === 'chain' ? ' --all' : ''}\``;
+        : `\`ledgerhold verify ${node.kind === 'chain' ? '--all' : (recovery.backup ?? '--all')}\``;
     const offer = node.testsLine ? ` For tests by \`serve\`, add \`${node.testsLine}\` to the config.` : '';
     return [{ ...toWarnFinding(describe(open), `Run ${command}.${offer}`), code: 'UNCONFIRMED' }];
   },

@@ -57,6 +57,7 @@ describe('recorded results of commands', () => {
     const putBack = await changeNewestFile(site);
     expect((await extract(site, '--to', 'first')).exit).toBe(1);
     expect(await readStatus(site)).toMatchObject({ exit: 1, backup: 'users/1', alarms: ['SET_DAMAGED'] });
+    expect((await site.cli('list')).stdout).toMatch(/^users\/1 .* verified.*\nusers\/2 .* DAMAGED/m);
     expect((await extract(site, '--to', 'second')).json()).toMatchObject({ set: 'users/1' });
     expect((await site.cli('report', '--out', 'audit')).stdout).toMatch(/not met +Backups are intact/i);
     await putBack();

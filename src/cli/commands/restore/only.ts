@@ -46,7 +46,10 @@ async function runExtractComponent(cli: CliContext, flags: ExtractComponentFlags
   const { only: component, to, set, node, identity, lookOnly = false } = flags;
   assertSetBelongsToNode(node, set);
   if (component === undefined || to === undefined) {
-    throw new UsageError('restore needs --only and --to, or plan, or apply', 'See `ledgerhold restore --help`.');
+    throw new UsageError(
+      'restore needs a subcommand, or both --only and --to',
+      'To restore a node, start with `ledgerhold restore plan`. It changes nothing.',
+    );
   }
   const result = await extractComponent(await loadVaultContext(cli, flags), {
     component,

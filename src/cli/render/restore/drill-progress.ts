@@ -5,14 +5,14 @@ import type { CliContext } from '../../command.ts';
 import { computeRate, formatProgress, LINE_EVERY_MS } from '../progress.ts';
 import { describeLoad } from './apply-progress.ts';
 
-/** Prints a line after each step, and during long ones. */
+/** Prints a line during and after long steps. */
 export function createDrillProgress({ note }: CliContext): Required<Pick<DrillOptions, 'onStep' | 'onProgress'>> {
   let startedAt = 0;
   let notedAt = 0;
   return {
     onStep: (step) => {
       startedAt = notedAt = performance.now();
-      if ('outcome' in step)
+      if ('outcome' in step && step.milliseconds >= LINE_EVERY_MS)
         note(`${getStepLabel(step.name)}: ${step.outcome} in ${formatMilliseconds(step.milliseconds)}`);
     },
     onProgress: (component, progress, of) => {

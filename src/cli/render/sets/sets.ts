@@ -25,7 +25,7 @@ export function formatSetList(list: SetList, now: Date): string[] {
 const formatNoSets = ({ vault, chains }: SetList): string =>
   chains.length === 0
     ? `No backups in ${vault} yet. Take the first with \`ledgerhold backup\`.`
-    : `No backups in ${vault}. It has the history of ${chains.join(', ')}: \`ledgerhold history\` lists the files.`;
+    : `${vault} has only backups of chains (${chains.join(', ')}). \`ledgerhold history\` lists them.`;
 
 function buildSetTableRow(set: ListedSet, now: Date): string[] {
   if ('fault' in set) return [set.id, '-', '-', set.state, '-', '-', '-'];
@@ -45,6 +45,7 @@ function formatState(set: ReadableSet): string {
   const { value } = set.manifest;
   if (set.state === 'expired') return `expired${set.isStillStored ? ', still stored' : ''}`;
   if (isDataGone(set)) return 'data is gone';
+  if (set.isDamaged === true) return 'DAMAGED: see `status`';
   return `${value.verdict.status === 'proven' ? 'verified' : 'not verified'}${formatAbsentIdentitiesSuffix(value)}`;
 }
 

@@ -1,6 +1,9 @@
+import { explainFailedTest, listDamage } from '../../../core/evidence/queries.ts';
 import type { Finding } from '../../../core/proof.ts';
+import { listFullLabels } from '../../../core/sets/pgbackrest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { memoize } from '../../../io/async/memoize.ts';
+import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import {
   isReadable,
   listVaultSubfolderNames,
@@ -20,6 +23,8 @@ export interface ReadableSet extends StoredSet {
   readonly isStillStored?: true;
   /** Its volume snapshots and pgBackRest backups that are gone, or could not be looked up. Only in a list. */
   readonly physical?: readonly Finding[];
+  /** An earlier read or restore test has found it damaged. Only in a list. */
+  readonly isDamaged?: boolean;
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
 }
@@ -55,14 +60,22 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
   const stillStored = await findStillStored(vault, stored.filter(isReadable));
   const verifyPhysical = createPhysicalBackupVerifier(ctx);
   const physical = new Map<StoredSet, Finding[]>();
-  for (const set of stored.filter(isReadable))
-    if (set.tombstone === undefined) physical.set(set, await verifyPhysical(set.manifest.value));
+  const readEvidence = memoize((node: string) => readEvidenceWithKeys(vault, [], node, ctx.clock.now()));
+  const damaged = new Set<StoredSet>();
+  for (const set of stored.filter(isReadable).filter(({ tombstone }) => tombstone === undefined)) {
+    const { value } = set.manifest;
+    physical.set(set, await verifyPhysical(value));
+    const evidence = await readEvidence(value.node);
+    if (listDamage(evidence, value).length > 0 || explainFailedTest(evidence, value.seq, listFullLabels(value)))
+      damaged.add(set);
+  }
   const sets = stored.map((set): ListedSet => {
     if (isReadable(set))
       return {
         ...addExpiryStateAndSignature(set, signatures?.get(set.id)),
         ...(stillStored.has(set) && { isStillStored: true }),
         physical: physical.get(set) ?? [],
+        isDamaged: damaged.has(set),
       };
     return { ...set, state: set.fault.kind === 'violation' ? 'damaged' : 'unreadable' };
   });
