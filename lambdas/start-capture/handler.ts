@@ -36,7 +36,7 @@ export const handler = serve(startCapture, run, (env) => {
     ...ports,
     lookupProtocol: getProtocolOrdering,
     captures: createCaptureDispatcher({
-      ends: createIdentitiesAndRdsTrackers(deps),
+      trackers: createIdentitiesAndRdsTrackers(deps),
       findSource: (node, component) =>
         createCaptureSourceByKind(sources[node]?.[component], { ...deps, place: placements[node] }),
     }),

@@ -312,7 +312,7 @@ describeWithPostgres('the program of the dump task', () => {
       const encryption = createKmsEncryption(clients.kms, 'alias/envelope');
       const place = { cluster: 'dumps', taskDefinition: 'dump:1', subnets: ['subnet-1'], securityGroups: ['sg-1'] };
       const captures = createCaptureDispatcher({
-        ends: {
+        trackers: {
           identities: createFinishedCaptureTracker(),
           dump: createDumpTracker({ vault, ecs: clients.ecs, clock }),
         },

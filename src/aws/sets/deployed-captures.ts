@@ -10,7 +10,7 @@ export type CaptureTrackers = Readonly<Record<string, CaptureTracker>>;
 export const ENDED = 'ended';
 
 export interface DeployedCapturesProps {
-  readonly ends: CaptureTrackers;
+  readonly trackers: CaptureTrackers;
   /** Looks up where a node's component is captured from. Returns undefined if the component is not configured. */
   readonly findSource: (node: string, component: string) => DeployedSource | undefined;
 }
@@ -18,7 +18,7 @@ export interface DeployedCapturesProps {
 export const NotInLambda = defineCaptureFailure('NotInLambda', 'usage');
 
 /** Dispatches captures on AWS by kind of source. Handles have the form `<tracker kind> <tracker's handle>`. */
-export function createCaptureDispatcher({ ends, findSource }: DeployedCapturesProps): Captures {
+export function createCaptureDispatcher({ trackers, findSource }: DeployedCapturesProps): Captures {
   const requireSource = ({ node, component }: CaptureOrder): DeployedSource => {
     const found = findSource(node, component);
     if (found !== undefined) return found;
@@ -28,7 +28,7 @@ export function createCaptureDispatcher({ ends, findSource }: DeployedCapturesPr
     );
   };
   return {
-    ...combineCaptureTrackers(ends),
+    ...combineCaptureTrackers(trackers),
     sharesSnapshots: true,
     source: (order) => {
       const { kind, at } = requireSource(order);
@@ -44,11 +44,11 @@ export function createCaptureDispatcher({ ends, findSource }: DeployedCapturesPr
 
 /** Routes each handle to the tracker of its kind. Needs no source configuration. */
 export function combineCaptureTrackers(trackersByKind: CaptureTrackers): CaptureTracker {
-  const ends: CaptureTrackers = { ...trackersByKind, [ENDED]: createFinishedCaptureTracker() };
+  const trackers: CaptureTrackers = { ...trackersByKind, [ENDED]: createFinishedCaptureTracker() };
   const splitIntoTrackerAndHandle = (handle: string) => {
     const space = handle.indexOf(' ');
-    const end = ends[handle.slice(0, space)];
-    if (end !== undefined) return { end, own: handle.slice(space + 1) };
+    const tracker = trackers[handle.slice(0, space)];
+    if (tracker !== undefined) return { tracker, own: handle.slice(space + 1) };
     throw new CaptureFailed(
       `no capture has the handle ${handle.slice(0, 80)}`,
       'Run the whole backup again; states that you run by hand need the handle that the start returned.',
@@ -56,15 +56,15 @@ export function combineCaptureTrackers(trackersByKind: CaptureTrackers): Capture
   };
   return {
     poll: async (handle, waitSeconds) => {
-      const { end, own } = splitIntoTrackerAndHandle(handle);
-      return end.poll(own, waitSeconds);
+      const { tracker, own } = splitIntoTrackerAndHandle(handle);
+      return tracker.poll(own, waitSeconds);
     },
     finish: async (handle) => {
-      const { end, own } = splitIntoTrackerAndHandle(handle);
-      return end.finish(own);
+      const { tracker, own } = splitIntoTrackerAndHandle(handle);
+      return tracker.finish(own);
     },
     attest: async (predecessor) => {
-      for (const end of Object.values(ends)) await end.attest(predecessor);
+      for (const tracker of Object.values(trackers)) await tracker.attest(predecessor);
     },
   };
 }

@@ -75,7 +75,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
   const at = { ...place, taskDefinition };
   const pause = async (seconds: number) => pauses.push(seconds);
   return createCaptureDispatcher({
-    ends: { dump: createDumpTracker({ vault, ecs: client, clock }) },
+    trackers: { dump: createDumpTracker({ vault, ecs: client, clock }) },
     findSource: () => createDumpTaskSource({ at: 'somewhere', database, placement: at }, { ecs: client, clock, pause }),
   });
 };
@@ -266,9 +266,9 @@ describe('finishing a dump task', () => {
   });
 
   test('collecting a dump task’s result rejects a handle that belongs to no started task', async () => {
-    const ends = combineCaptureTrackers({
+    const trackers = combineCaptureTrackers({
       dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }),
     });
-    await expect(ends.finish('dump {}')).rejects.toMatchObject({ name: 'CaptureFailed' });
+    await expect(trackers.finish('dump {}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 });

@@ -58,7 +58,7 @@ const take = async (store: StoreBytes) => {
   const artifact = await store(Buffer.from(SENTINEL), { content: 'splice-identities-json' });
   return { startedAt: at, endedAt: at, artifacts: [artifact], versions: {}, notes: { class: 'plaintext' } };
 };
-const ends = { identities: createFinishedCaptureTracker() };
+const trackers = { identities: createFinishedCaptureTracker() };
 const captures = () => {
   const sources: Record<string, DeployedSource> = {
     identities: createLambdaSource(
@@ -67,13 +67,13 @@ const captures = () => {
     ),
     participant: { kind: 'postgres', at: 'postgres://db/participant' },
   };
-  return createCaptureDispatcher({ ends, findSource: (_, component) => sources[component] });
+  return createCaptureDispatcher({ trackers, findSource: (_, component) => sources[component] });
 };
 
 describe('backing up a component in a Lambda', () => {
   test('a backup that runs inside a Lambda is already finished when it is first polled', async () => {
     const handle = await captures().start(order('identities'));
-    const later = combineCaptureTrackers(ends);
+    const later = combineCaptureTrackers(trackers);
     expect(await later.poll(handle, 0)).toEqual({ ended: true, progress: { bytes: SENTINEL.length } });
     const { artifacts, notes } = await later.finish(handle);
     expect(notes).toEqual({ class: 'plaintext' });
@@ -99,7 +99,7 @@ describe('backing up a component in a Lambda', () => {
     const keys: unknown[] = [];
     for (let n = 0; n < 3; n++) {
       const handle = await captures().start(order('identities'));
-      keys.push((await combineCaptureTrackers(ends).finish(handle)).artifacts[0]?.key);
+      keys.push((await combineCaptureTrackers(trackers).finish(handle)).artifacts[0]?.key);
     }
     expect(new Set(keys).size).toBe(3);
   });
@@ -125,7 +125,7 @@ describe('backing up a component in a Lambda', () => {
   });
 
   test('a Lambda rejects a job handle that belongs to no started backup', async () => {
-    await expect(combineCaptureTrackers(ends).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
+    await expect(combineCaptureTrackers(trackers).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
   test('a Lambda refuses to back up a component that is not deployed', async () => {

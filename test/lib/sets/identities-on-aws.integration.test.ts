@@ -81,7 +81,7 @@ function deployed(configured: CaptureSource = { identities: source }) {
   const readings: Record<string, Reading> = { ...healthy };
   const toy = createToyCaptures(vault, readings, now);
   const captures = createCaptureDispatcher({
-    ends: { identities: createFinishedCaptureTracker(), toy },
+    trackers: { identities: createFinishedCaptureTracker(), toy },
     findSource: (_, component) =>
       component === 'identities'
         ? createCaptureSourceByKind(configured, reach)

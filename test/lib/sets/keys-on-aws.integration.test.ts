@@ -82,7 +82,7 @@ function deployed(
     place: undefined,
   };
   const captures = createCaptureDispatcher({
-    ends: {},
+    trackers: {},
     findSource: (name, component) => createCaptureSourceByKind(spoil(sources[name]?.[component]), reach),
   });
   const { signer } = generateKeys();

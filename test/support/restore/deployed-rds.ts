@@ -107,7 +107,7 @@ export async function deployNetwork(nodes: string) {
       const run = buildToyRun(`run-${runs}`, { network, node: asked.node, protocol, components });
       const steps = createToySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
       steps.ports.captures = createCaptureDispatcher({
-        ends: createIdentitiesAndRdsTrackers(reach),
+        trackers: createIdentitiesAndRdsTrackers(reach),
         findSource: (name, component) =>
           createCaptureSourceByKind(getCaptureSources(deployed)[name]?.[component], reach),
       });

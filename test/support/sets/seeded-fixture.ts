@@ -89,7 +89,7 @@ export function createSeededFixture(random: SeededRandom, keys: Keys, node: Node
   const clock = { now: () => new Date(Date.now() + (invocations.getStore()?.skew ?? 0)) };
   const reach = { rds: client, vault: mortal, clock };
   const captures = createCaptureDispatcher({
-    ends: { rds: createRdsTracker(reach) },
+    trackers: { rds: createRdsTracker(reach) },
     findSource: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
   });
   const ports = {

@@ -44,12 +44,12 @@ export async function runSchedulerOnce(
   await Promise.all(runs);
   const copyErrors = await copyAndDeliver();
   for (const { name } of nodes) await ports.gatherEvidence?.(name, signal);
-  const ends = nodes
+  const results = nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
   const assessment = await assessAndUpdateAlarms(ports, signal);
-  if (ends.some(({ end }) => end.state === 'done')) await pingIfAllIsWell(assessment, ports, signal);
-  return { slots: ends, assessment };
+  if (results.some(({ end }) => end.state === 'done')) await pingIfAllIsWell(assessment, ports, signal);
+  return { slots: results, assessment };
 }
 
 function addErrorsAfterRun(end: SlotResult, errors: readonly unknown[]): SlotResult {

@@ -77,7 +77,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     const reach = { rds: served.client, vault, clock: { now } };
     const ids: Readonly<Record<string, string>> = { app: 'app-db', participant: 'ledger-db' };
     steps.ports.captures = createCaptureDispatcher({
-      ends: { rds: createRdsTracker(reach) },
+      trackers: { rds: createRdsTracker(reach) },
       findSource: (_, component) => createRdsSource({ kind: 'instance', id: ids[component] ?? '' }, reach),
     });
     const claimSlot = await steps.claim(execution.arn);
