@@ -6,7 +6,7 @@ const parse = (text: string) => parseWithSourceMap('ledgerhold.yaml', text);
 const nest = (depth: number, inner = '1') => `${'['.repeat(depth)}${inner}${']'.repeat(depth)}`;
 
 describe('the YAML of a config', () => {
-  test('the config’s YAML may use one alias for 120 members', () => {
+  test('the config’s YAML may use one alias 120 times', () => {
     const { root } = parse(`members:\n  - region: &r eu-west-1\n${'  - region: *r\n'.repeat(119)}`);
     expect(root).toEqual({ members: Array(120).fill({ region: 'eu-west-1' }) });
   });

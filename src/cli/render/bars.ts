@@ -72,7 +72,7 @@ function createProgressLine(name: string): ProgressLine {
       },
     },
     draw: setLineText,
-    begin: () => setLineText('started'),
+    begin: () => setLineText('in progress'),
     end: ended.resolve,
     fail: (why) => ended.reject(new Error(escapeAndTruncateLine(`${name}: ${why}`))),
   };

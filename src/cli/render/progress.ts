@@ -32,7 +32,7 @@ export function createLineBasedProgressView(
   return {
     begin: (name) => {
       last.set(name, now());
-      writeTaskLine(name, 'started');
+      writeTaskLine(name, 'in progress');
     },
     update: (name, progress, rate) => {
       if (now() - (last.get(name) ?? 0) < LINE_EVERY_MS) return;

@@ -90,7 +90,7 @@ describe('progress output', () => {
       progress.onEvent('app', { kind: 'progress', progress: { bytes: now * 1000 } });
     }
     progress.onEvent('app', { kind: 'failed', error: new Error('gone') });
-    expect(lines[0]).toBe('app          started');
+    expect(lines[0]).toBe('app          in progress');
     expect(lines).toHaveLength(5);
     expect(lines[1]).toContain('10.0 MB, 1.0 MB/s');
     expect(lines.at(-1)).toBe('app          failed: gone');

@@ -73,7 +73,7 @@ describe('a sequencer’s replication', () => {
     ]);
   });
 
-  test('the replication check says which standby may lack events', () => {
+  test('doctor says which PostgreSQL standby may lack committed transactions', () => {
     const { found } = part('sequencer', { names: 'b', standbys: [site('b', true), site('c')] });
     expect(found).toMatchObject({ mode: 'synchronous', why: 'to b; c may lack the last events' });
     const any = part('sequencer', { names: 'ANY 1 (b, c)', standbys: [site('b', true), site('c', true)] });

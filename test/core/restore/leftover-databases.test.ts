@@ -52,7 +52,7 @@ describe('databases left over from restores', () => {
     expect(left(['db'], others)).toEqual([]);
   });
 
-  test('a leftover database is kept while it may be the only copy of the node’s state', () => {
+  test('a database left by a restore is kept while it may be the only copy of the node’s state', () => {
     const comments = { 'db_before_n-1-7': mark('replaced'), 'db_n-1-8': mark('restoring', 'n-1/8') };
     expect(left(['db'], comments)).toMatchObject([
       { database: 'db_before_n-1-7', removable: false, when: 'once the node’s database db exists again' },
@@ -60,7 +60,7 @@ describe('databases left over from restores', () => {
     ]);
   });
 
-  test('leftover databases of another network’s node with the same name are excluded', () => {
+  test('cleanup after a restore ignores databases of another network’s node with the same name', () => {
     const comments = { 'xa_before_n-1-7': mark('replaced'), 'xa_n-1-8': mark('restoring'), 'xa_before_n-1-3': null };
     expect(left(['db'], comments, [])).toEqual([]);
     // Its own databases may have had other names before.

@@ -80,7 +80,7 @@ describe('leftovers of another restore of the same backup', () => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 
-  test('leftover databases block a restore only when no free database name remains', () => {
+  test('databases left by earlier restores block a restore only when no free database name remains', () => {
     const all = Array.from({ length: 20 }, (_, n) => [`db_before_n-1${n === 0 ? '' : `.${n + 1}`}`, null]);
     expect(stateOf(Object.fromEntries(all))).toMatchObject({ next: 'stop', taken: 'db_before_n-1' });
   });

@@ -482,7 +482,7 @@ describeWithPostgres('restore apply', () => {
     expect(await rowsIn('others_third')).toBeGreaterThan(0);
   });
 
-  test('removing a leftover database is refused if only a superuser may drop it', async () => {
+  test('removing a database left by a restore is refused if only a superuser may drop it', async () => {
     const { plan, options, admin } = await ownedBy('subscriber', 'subscribed');
     await sql(
       'subscribed_app',

@@ -37,7 +37,7 @@ export function formatNodePlan(result: NodePlanResult): string[] {
             ['  files', full ? 'verified' : 'verified during the restore'],
           ]
         : [['  settings', `of the databases: from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
-      ['  usable until', until],
+      ['  restore by', until],
       ...(drill
         ? [
             [

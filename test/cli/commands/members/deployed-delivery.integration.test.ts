@@ -115,7 +115,7 @@ describe('members of a deployed network', () => {
     });
   });
 
-  test('uploads to a suspended consortium member resume only after its bucket passes a check', async () => {
+  test('suspended uploads to a consortium member’s bucket resume only after it passes a check', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([{ name: 'OVERWRITABLE', message: 'm', remedy: 'r' }]);
     const asked = await cli('members', 'resume', 'bank-a');
