@@ -39,7 +39,7 @@ export function findPlaceholders(file: string, text: string, { isBeforeDeploy = 
     const placeholder = PLACEHOLDER.exec(value)?.[0];
     if (placeholder === undefined && value !== EXAMPLE_MONITOR) return [];
     const remedy =
-      isOnAws && DEPLOYED_SECTIONS.includes(path[0])
+      isOnAws && DEPLOYED_SECTIONS.includes(path[0]) && path[1] !== 'recipients'
         ? `remove \`${path[0]}\` for now; after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it`
         : 'write your own value';
     const message =

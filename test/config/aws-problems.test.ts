@@ -3,6 +3,8 @@ import { findAwsProblems } from '../../src/config/aws/problems.ts';
 import { computeCopyBudgets } from '../../src/config/aws/snapshots.ts';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
+import { findPlaceholders } from '../../src/config/placeholders.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d', 'subnet-0b1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
@@ -115,6 +117,22 @@ describe('copies in the second vault', () => {
   test('snapshot copies share the quota with the originals in the same account and Region', () => {
     expect(computeCopyBudgets(withSecond(aws, keep))).toMatchObject([{ most: 54, limit: 46 }]);
     expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
+  });
+
+  test.each([
+    ['identities', validator('https://v.example.com/api/validator')],
+    ['dumps', canton('n', { vpc, fargate: {}, components: { participant: { postgres: { url: secret } } } })],
+  ])('off-site copies of %s that only the main account’s KMS key opens get a warning', async (_, node) => {
+    const secondVault = { s3: { bucket: 'second', ...other }, retention: keep };
+    const warn = (encryption?: object) => summarize(parse([node], { aws, secondVault, encryption }));
+    expect(warn()).toEqual(['warn no-recipients acme']);
+    expect(warn({ kms: 'alias/backups' })).toEqual(['warn no-recipients acme']);
+    expect(warn({ recipients: [(await generateAgeIdentity()).recipient] })).toEqual([]);
+  });
+
+  test('the advice for a placeholder age recipient is to replace it, not to remove it', () => {
+    const text = JSON.stringify({ aws, encryption: { recipients: ['age1-put-your-recipient-here'] } });
+    expect(findPlaceholders('ledgerhold.yaml', text)[0]?.message).toContain('write your own value');
   });
 
   test('a retention setting for the off-site vault is refused where nothing would enforce it', () => {

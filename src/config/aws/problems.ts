@@ -36,6 +36,7 @@ export function findAwsProblems(config: Config, { isDeploying = false } = {}): A
       ),
     ...findShortHistory(config),
     ...findCopyQuotaOverruns(config),
+    ...findMissingRecipients(config, captures),
     ...(isDeploying ? [...findReorderedVpcs(config), ...findMissingListeners(config)] : []),
   ];
 }
@@ -159,6 +160,20 @@ const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
           ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? {})} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
           : 'Lower `secondVault.retention`, or ask Service Quotas for more manual snapshots in the second account and Region.',
     }));
+
+/** Snapshots are copied under a key of the second account, and a chain's files are not encrypted to any key. */
+function findMissingRecipients(config: Config, captures: Readonly<Record<string, Sources>>): AwsProblem[] {
+  const { network, aws, secondVault, encryption } = config;
+  if (aws === undefined || secondVault?.s3 === undefined || secondVault.s3.endpoint !== undefined) return [];
+  if (encryption !== 'none' && encryption.recipients !== undefined) return [];
+  const sources = Object.values(captures).flatMap((each) => Object.values(each));
+  if (!sources.some((source) => 'dump' in source || 'identities' in source || 'fetched' in source)) return [];
+  const message =
+    'only a KMS key of the first account and Region opens dumps and identities: if either is lost, so are their copies in the second vault';
+  const remedy =
+    'Write `encryption: { recipients: [age1…] }` (in the construct, `recipients`), and deploy. Keep the private key outside the account.';
+  return [{ id: 'no-recipients', subject: network, severity: 'warn', message, remedy }];
+}
 
 const findReorderedVpcs = (config: Config): AwsProblem[] =>
   listNodesWithReorderedVpc(config).map(({ node, like }) => ({

@@ -21,10 +21,12 @@ import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { renderConstructReference } from '../../../scripts/document-construct.ts';
 import { groupNodesIntoStacks } from '../../../src/config/node-groups.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { flattenIntrinsics, listActions, listStatements } from '../../support/second-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };
 const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };
+const { recipient } = await generateAgeIdentity();
 const SECRET_ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:client-AbCdEf';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-construct-'));
@@ -140,6 +142,7 @@ describe('with resources that the app defines', () => {
     bucket,
     alarmTopic: topic,
     pagerTopic: topic,
+    recipients: [recipient],
     secondVault: { ...secondVault, retention: { keepLast: 6 } },
     nodes: [
       {
