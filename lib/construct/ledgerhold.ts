@@ -27,7 +27,7 @@ import {
   allowDecryptingSecret,
   assertSameEnvironment,
   assertUsableResources,
-  explainExpiringRules,
+  explainLifecycleRules,
   shareDatabaseKey,
 } from './own-resources.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
@@ -111,7 +111,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagerTopic = watch.topics.pages as ITopic;
     this.connections = networks.connections;
     this.node.addValidation({ validate: () => [stack, ...new Set(stacks.values())].flatMap(explainTooManyResources) });
-    this.node.addValidation({ validate: () => explainExpiringRules(bucket, network) });
+    this.node.addValidation({ validate: () => explainLifecycleRules(bucket, network) });
   }
 
   /** Allows `status`, `list`, `verify` and the console, but no decryption. No grant reaches the second vault. */

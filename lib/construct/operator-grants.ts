@@ -36,6 +36,7 @@ function listPermissions(storage: Storage): Record<(typeof LEVELS)[number], Perm
     read: [
       [['cloudformation:DescribeStacks'], [stackId]],
       [['s3:ListBucket', 's3:GetBucketVersioning', 's3:GetBucketObjectLockConfiguration'], [bucket.bucketArn]],
+      [['s3:GetLifecycleConfiguration'], [bucket.bucketArn]],
       [['s3:GetObject'], [objects]],
       [['kms:Decrypt'], [bucketKey.keyArn], via('s3')],
       [['kms:GetPublicKey'], [signingKey.keyArn]],

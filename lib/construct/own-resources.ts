@@ -6,6 +6,7 @@ import { CfnBucket, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
 import { getSecondAccountCopyRoleName } from '../../src/core/deployed-names.ts';
+import { explainHarmfulRules } from '../../src/core/lifecycle-rules.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { addRolePermission, getRecordedGrants } from '../grants.ts';
 import type { Database, ResourceProps } from '../props.ts';
@@ -88,15 +89,20 @@ function assertUsableBucket(bucket: IBucket): void {
 }
 
 /** Call it at synthesis: an app may add rules until then. */
-export function explainExpiringRules(bucket: IBucket | undefined, network: string): string[] {
+export function explainLifecycleRules(bucket: IBucket | undefined, network: string): string[] {
   const defined = bucket?.node.defaultChild;
   if (!(defined instanceof CfnBucket)) return [];
   const rules: CfnBucket.RuleProperty[] = defined.stack.resolve(defined.lifecycleConfiguration)?.rules ?? [];
-  return rules
-    .filter(({ status, tagFilters }) => status === 'Enabled' && tagFilters === undefined)
-    .filter(({ expirationInDays, expirationDate }) => (expirationInDays ?? expirationDate) !== undefined)
-    .filter(({ prefix = '' }) => `${network}/`.startsWith(prefix) || prefix.startsWith(`${network}/`))
-    .map(() => `a lifecycle rule of ${bucket?.node.path} would delete backups. Give it a prefix outside ${network}/.`);
+  const enabled = rules
+    .filter(({ status }) => status === 'Enabled')
+    .map(({ prefix = '', tagFilters, expirationInDays, expirationDate, transition, transitions }) => ({
+      prefix: typeof prefix === 'string' ? prefix : '', // A token may turn out to be any prefix.
+      needsTags: tagFilters !== undefined,
+      expires: (expirationInDays ?? expirationDate) !== undefined,
+      storageClasses: [transition, transitions].flat().map((each) => Object(each).storageClass),
+    }));
+  const harms = explainHarmfulRules(`${bucket?.node.path}`, `${network}/`, enabled);
+  return harms.map(({ text, remedy }) => `${text}. ${remedy}`);
 }
 
 /** Lets each role of `parts` that reads a secret decrypt it, if it has a key of its own. */

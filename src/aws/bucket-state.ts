@@ -4,6 +4,7 @@ import {
   GetObjectLockConfigurationCommand,
   HeadBucketCommand,
 } from '@aws-sdk/client-s3';
+import { appliesToVault, explainHarmfulRules } from '../core/lifecycle-rules.ts';
 import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
 import {
   awaitS3AndTranslateErrors,
@@ -57,18 +58,23 @@ async function isOwnedByAnotherAccount(bucket: S3Bucket): Promise<boolean> {
   return !(await canHeadBucket(at)) && (await canHeadBucket({ Bucket: at.Bucket }));
 }
 
-/** Whether no lifecycle rule expires the vault's old versions. False if we may not read the rules. */
-export async function lacksVersionExpiry(options: S3VaultOptions): Promise<boolean> {
+/** What the bucket's lifecycle rules do to the vault. Undefined if we may not read them. */
+export async function inspectLifecycle(options: S3VaultOptions) {
   const { client, at, prefix } = createS3BucketContext(options);
   try {
     const { Rules = [] } = await client.send(new GetBucketLifecycleConfigurationCommand(at));
-    return !Rules.some(({ Status, NoncurrentVersionExpiration, Filter, Prefix }) => {
-      const start = Filter?.Prefix ?? Filter?.And?.Prefix ?? Prefix ?? '';
-      const overlaps = prefix.startsWith(start) || start.startsWith(prefix);
-      return Status === 'Enabled' && NoncurrentVersionExpiration !== undefined && overlaps;
-    });
+    const rules = Rules.filter(({ Status }) => Status === 'Enabled').map(({ Filter, Expiration, ...rule }) => ({
+      prefix: Filter?.Prefix ?? Filter?.And?.Prefix ?? rule.Prefix ?? '',
+      needsTags: (Filter?.Tag ?? Filter?.And?.Tags?.[0]) !== undefined,
+      expires: (Expiration?.Days || Expiration?.Date) !== undefined,
+      storageClasses: (rule.Transitions ?? []).map(({ StorageClass }) => StorageClass),
+      expiresVersions: rule.NoncurrentVersionExpiration !== undefined,
+    }));
+    const expiresVersions = rules.some((rule) => rule.expiresVersions && appliesToVault(rule, prefix));
+    return { expiresVersions, harms: explainHarmfulRules(options.bucket, prefix, rules) };
   } catch (error) {
     if (!isS3OrNetworkError(error)) throw error;
-    return hasErrorName(error, 'NoSuchLifecycleConfiguration', 'NotImplemented');
+    const hasNoRules = hasErrorName(error, 'NoSuchLifecycleConfiguration', 'NotImplemented');
+    return hasNoRules ? { expiresVersions: false, harms: [] } : undefined;
   }
 }

@@ -122,6 +122,7 @@ function detectOperation(
   if (method === 'HEAD') return key === '' ? 'HeadBucket' : 'HeadObject';
   if (upload) return 'ListParts';
   if (query.has('versioning')) return 'GetBucketVersioning';
+  if (query.has('lifecycle')) return 'GetBucketLifecycleConfiguration';
   if (query.has('object-lock')) return 'GetObjectLockConfiguration';
   if (query.has('list-type')) return 'ListObjectsV2';
   return query.has('uploads') ? 'ListMultipartUploads' : 'GetObject';

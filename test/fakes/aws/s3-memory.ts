@@ -34,7 +34,11 @@ export type Operation =
   | 'ListParts'
   | 'HeadBucket'
   | 'GetBucketVersioning'
+  | 'GetBucketLifecycleConfiguration'
   | 'GetObjectLockConfiguration';
+
+const VERSION_EXPIRY =
+  '<Status>Enabled</Status><NoncurrentVersionExpiration><NoncurrentDays>30</NoncurrentDays></NoncurrentVersionExpiration>';
 
 interface Stored {
   readonly body: Buffer;
@@ -64,6 +68,8 @@ export interface S3Memory {
   readonly bucket: {
     versions: 'Enabled' | 'Suspended' | undefined;
     locks: boolean;
+    /** The XML of a rule beside the one that expires old versions. */
+    lifecycleRule?: string;
     /** The bucket has a default Object Lock retention. */
     locksByDefault: boolean;
     /** The bucket policy requires `If-None-Match`, which makes every CopyObject fail. */
@@ -236,6 +242,8 @@ const operations: Readonly<Record<Operation, Run>> = {
   HeadBucket: () => ({ status: 200 }),
   GetBucketVersioning: ({ bucket: { versions } }) =>
     buildXmlResponse('VersioningConfiguration', versions === undefined ? '' : `<Status>${versions}</Status>`),
+  GetBucketLifecycleConfiguration: ({ bucket: { lifecycleRule } }) =>
+    buildXmlResponse('LifecycleConfiguration', `<Rule>${VERSION_EXPIRY}</Rule>${lifecycleRule ?? ''}`),
   GetObjectLockConfiguration: ({ bucket: { locks } }) =>
     locks
       ? buildXmlResponse('ObjectLockConfiguration', '<ObjectLockEnabled>Enabled</ObjectLockEnabled>')

@@ -1,10 +1,11 @@
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { fetchBucketProtectionSettings } from '../../../src/aws/bucket-state.ts';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { fetchBucketProtectionSettings, inspectLifecycle } from '../../../src/aws/bucket-state.ts';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { catchErrorAsFinding } from '../../../src/core/checks/results.ts';
 import { createBucketCheck } from '../../../src/features/checks/aws/bucket.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
+import { DEPLOY_CHECKS } from '../../../src/features/doctor/deploy/registry.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const OURS = '111111111111';
@@ -23,9 +24,13 @@ async function found(text: string) {
   const context = { config: parseConfig('ledgerhold.yaml', text) } as unknown as CheckContext;
   const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
   const client = createS3Client({ endpoint: s3.endpoint, region: 'eu-central-1', credentials });
-  const check = createBucketCheck(async () => ({ bucket, account }) => {
-    return fetchBucketProtectionSettings({ client, bucket, ...(account !== undefined && { account }) });
-  });
+  const check = createBucketCheck(
+    async () =>
+      ({ bucket, account }) => {
+        return fetchBucketProtectionSettings({ client, bucket, ...(account !== undefined && { account }) });
+      },
+    ({ bucket, prefix = '' }) => inspectLifecycle({ client, bucket, prefix }),
+  );
   return catchErrorAsFinding(() => check.run(context));
 }
 const listMessages = async (text: string) => (await found(text)).map(({ level, text }) => `${level} ${text}`);
@@ -92,4 +97,62 @@ test('doctor fails a bucket without Object Lock only if the deployment locks obj
     { level: 'fail', text: expect.stringContaining('has no Object Lock'), remedy: expect.stringContaining('Vault') },
   ]);
   expect(await listMessages(configOf(''))).toEqual(['ok backups keeps versions of removed objects']);
+});
+
+describe('lifecycle rules', () => {
+  const before = { ...process.env };
+  afterEach(() => {
+    process.env = { ...before };
+  });
+
+  function checkBeforeDeploy() {
+    Object.assign(process.env, {
+      AWS_ENDPOINT_URL: s3.endpoint,
+      AWS_ACCESS_KEY_ID: 'test',
+      AWS_SECRET_ACCESS_KEY: 'dummy',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    });
+    const vault = `arn:aws:kms:eu-central-1:${OURS}:key/00000000-0000-4000-8000-000000000001`;
+    const aws = { account: OURS, region: 'eu-central-1', retained: { bucket: 'backups', keys: { vault } } };
+    const config = parseConfig('ledgerhold.yaml', configOf('', `aws: ${JSON.stringify(aws)}`));
+    return DEPLOY_CHECKS.find(({ id }) => id === 'lifecycle')?.run({ config, nodes: [] });
+  }
+  const listProblems = async (more = '') =>
+    (await found(configOf('prefix: acme', more))).filter(({ level }) => level !== 'ok');
+  const toRule = (body: string, status = 'Enabled') => `<Rule><Status>${status}</Status>${body}</Rule>`;
+  const expire = '<Expiration><Days>30</Days></Expiration>';
+  const moveTo = (name: string) => `<Transition><Days>1</Days><StorageClass>${name}</StorageClass></Transition>`;
+
+  test.each([
+    ['delete backups', `<Filter><Prefix>acme/sets/</Prefix></Filter>${expire}`],
+    ['move backups to GLACIER', moveTo('GLACIER')],
+    ['move backups to DEEP_ARCHIVE', moveTo('STANDARD_IA') + moveTo('DEEP_ARCHIVE')],
+  ])('doctor reports a lifecycle rule that would %s, also before deploying', async (harm, body) => {
+    s3.memory.bucket.lifecycleRule = toRule(body);
+    const text = expect.stringContaining(harm);
+    expect(await listProblems(deployed(OURS))).toMatchObject([{ level: 'fail', text }]);
+    expect(await checkBeforeDeploy()).toMatchObject([{ level: 'fail', text }]);
+    expect(await listProblems()).toMatchObject([{ level: 'warn', text }]);
+  });
+
+  test.each([
+    ['is disabled', toRule(expire, 'Disabled')],
+    ['has another prefix', toRule(`<Filter><Prefix>acme-logs/</Prefix></Filter>${expire}`)],
+    ['needs a tag', toRule(`<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>${expire}`)],
+    ['keeps files readable', toRule(moveTo('GLACIER_IR'))],
+    [
+      'removes delete markers',
+      toRule('<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>'),
+    ],
+  ])('doctor passes a lifecycle rule that %s', async (_, rule) => {
+    s3.memory.bucket.lifecycleRule = rule;
+    expect(await listProblems(deployed(OURS))).toEqual([]);
+    expect(await checkBeforeDeploy()).toEqual([]);
+  });
+
+  test('unreadable lifecycle rules fail no check, and get a warning before deploying', async () => {
+    s3.plan('GetBucketLifecycleConfiguration', { status: 403, code: 'AccessDenied' }, 2);
+    expect(await listProblems(deployed(OURS))).toEqual([]);
+    expect(await checkBeforeDeploy()).toMatchObject([{ level: 'warn', text: expect.stringMatching(/^not checked/) }]);
+  });
 });

@@ -13,7 +13,7 @@ import {
   DatabaseInstanceEngine,
   DatabaseInstanceReadReplica,
 } from 'aws-cdk-lib/aws-rds';
-import { Bucket, type IBucket } from 'aws-cdk-lib/aws-s3';
+import { Bucket, type IBucket, StorageClass } from 'aws-cdk-lib/aws-s3';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { type ITopic, Topic } from 'aws-cdk-lib/aws-sns';
 import { createStacks, Ledgerhold, type LedgerholdProps, type NodeProps } from '../../../lib/cdk.ts';
@@ -256,13 +256,17 @@ describe('with resources that are known only later', () => {
   });
 });
 
-test('a lifecycle rule that would delete backups fails the synthesis, also if it is added later', () => {
+test('a lifecycle rule that would delete or archive backups fails the synthesis, also if it is added later', () => {
   const stack = createStack();
   const encryptionKey = new Key(stack, 'Key');
   const bucket = new Bucket(stack, 'Own', { versioned: true, objectLockEnabled: true, encryptionKey });
   new Ledgerhold(stack, 'Backup', { network: 'acme', bucket: bucket as IBucket, nodes: [createNode(stack)] });
   for (const prefix of ['logs/', 'ac']) bucket.addLifecycleRule({ prefix, expiration: Duration.days(30) });
-  expect(() => Template.fromStack(stack)).toThrow(/errors:\n.*a lifecycle rule of Mine\/Own would delete backups.*$/);
+  for (const storageClass of [StorageClass.GLACIER_INSTANT_RETRIEVAL, StorageClass.DEEP_ARCHIVE])
+    bucket.addLifecycleRule({ transitions: [{ storageClass, transitionAfter: Duration.days(1) }] });
+  expect(() => Template.fromStack(stack)).toThrow(
+    /errors:\n.*a lifecycle rule of Mine\/Own would delete backups.*\n.*move backups to DEEP_ARCHIVE.*$/,
+  );
 });
 
 describe('past the limit of a stack', () => {

@@ -15,6 +15,7 @@ const ACTIONS: Partial<Record<S3Request['operation'], string>> = {
   ListMultipartUploads: 'ListBucketMultipartUploads',
   ListParts: 'ListMultipartUploadParts',
   GetBucketVersioning: 'GetBucketVersioning',
+  GetBucketLifecycleConfiguration: 'GetLifecycleConfiguration',
   GetObjectLockConfiguration: 'GetBucketObjectLockConfiguration',
 };
 

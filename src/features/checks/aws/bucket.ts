@@ -1,4 +1,5 @@
 import type { BucketAddress } from '../../../aws/open.ts';
+import type { inspectLifecycleByAddress } from '../../../aws/open-bucket.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { toStoreSources } from '../../shared/vaults.ts';
 import type { Check } from '../check.ts';
@@ -8,10 +9,13 @@ export type BucketInspector = (
   address: BucketAddress,
 ) => Promise<{ readonly ownedAsExpected: boolean; readonly versions: boolean; readonly locks: boolean }>;
 
-/** Checks that the vault's bucket belongs to the account, is versioned, and has Object Lock if a deployment needs it. */
+export const inspectBucketLifecycle: typeof inspectLifecycleByAddress = async (address) =>
+  (await import('../../../aws/open-bucket.ts')).inspectLifecycleByAddress(address);
+
+/** Checks the owner, versioning and lifecycle rules of the vault's bucket, and Object Lock if a deployment needs it. */
 export const createBucketCheck = (
   loadInspector: () => Promise<BucketInspector>,
-  lacksVersionExpiry?: (address: BucketAddress) => Promise<boolean>,
+  inspectLifecycle: typeof inspectBucketLifecycle,
 ): Check => ({
   id: 'bucket',
   title: 'vault’s bucket',
@@ -25,12 +29,15 @@ export const createBucketCheck = (
     const address = { ...s3, ...toCredentialsReader(s3, toStoreSources(ctx)), account };
     const found = await inspect(address);
     if (!found.ownedAsExpected) return [toWrongOwnerFinding(s3.bucket, String(account))];
+    const lifecycle = await inspectLifecycle(address);
+    const toFinding = config.aws === undefined ? toWarnFinding : toFailFinding;
     // A deployment makes its own rule.
-    const grows = found.versions && config.aws === undefined && (await lacksVersionExpiry?.(address)) === true;
+    const grows = found.versions && config.aws === undefined && lifecycle?.expiresVersions === false;
     return [
       ...(account === undefined ? [] : [toOkFinding(`${s3.bucket} belongs to account ${account}`)]),
       checkVersioning(s3.bucket, found.versions, config.aws !== undefined),
       ...(grows ? [toEndlessVersionsFinding(s3.bucket)] : []),
+      ...(lifecycle?.harms ?? []).map(({ text, remedy }) => toFinding(text, remedy)),
       ...checkObjectLock(s3.bucket, found.locks, config.aws !== undefined),
     ];
   },
@@ -39,7 +46,7 @@ export const createBucketCheck = (
 /** The `doctor` check of the vault's S3 bucket. The AWS SDK is imported only if the vault is a bucket. */
 export const bucketCheck = createBucketCheck(
   async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
-  async (address) => (await import('../../../aws/open-bucket.ts')).lacksVersionExpiryByAddress(address),
+  inspectBucketLifecycle,
 );
 
 export const toEndlessVersionsFinding = (bucket: string): CheckFinding =>

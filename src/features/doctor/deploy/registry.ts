@@ -3,6 +3,7 @@ import { drillsCheck } from '../../checks/aws/drills.ts';
 import { rdsCheck } from '../../checks/aws/rds.ts';
 import { snapshotQuotaCheck } from '../../checks/aws/snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
+import { lifecycleCheck } from './lifecycle.ts';
 import { createRetainedObjectLockCheck } from './lock.ts';
 import { createNameAvailabilityCheck } from './names.ts';
 import { retainedCheck } from './retained.ts';
@@ -29,6 +30,7 @@ export const DEPLOY_CHECKS: readonly DeployCheck[] = [
   },
   retainedCheck,
   lockCheck,
+  lifecycleCheck,
   namesCheck,
   secretsCheck,
   secondBucketCheck,

@@ -1,0 +1,16 @@
+import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { inspectBucketLifecycle } from '../../checks/aws/bucket.ts';
+import type { DeployCheck } from './check.ts';
+
+/** A stack leaves the rules of an adopted bucket as they are. */
+export const lifecycleCheck: DeployCheck = {
+  id: 'lifecycle',
+  title: 'earlier vault’s lifecycle rules',
+  run: async ({ config: { aws, network } }) => {
+    if (aws?.retained?.bucket === undefined) return [];
+    const { bucket } = aws.retained;
+    const found = await inspectBucketLifecycle({ bucket, prefix: network, account: aws.account, region: aws.region });
+    if (found !== undefined) return found.harms.map(({ text, remedy }) => toFailFinding(text, remedy));
+    return [toWarnFinding(`not checked: the lifecycle rules of ${bucket}`, 'It needs `s3:GetLifecycleConfiguration`.')];
+  },
+};
