@@ -28,6 +28,7 @@ import {
   assertSameEnvironment,
   assertUsableResources,
   explainLifecycleRules,
+  explainRemovalPolicies,
   shareDatabaseKey,
 } from './own-resources.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
@@ -79,7 +80,8 @@ export class Ledgerhold extends Construct implements IConnectable {
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases];
     assertUsableResources(props, databases);
-    for (const each of [...given, ...stacks.values()]) if (each !== undefined) assertSameEnvironment(this, each);
+    for (const each of [...given, bucket?.encryptionKey, ...stacks.values()])
+      if (each !== undefined) assertSameEnvironment(this, each);
     const file = (props as { [FILE]?: string })[FILE] ?? 'ledgerhold.yaml';
     const parsed = parseDocumentWithTokens(this, file, merge(getEnvironment(stack, document), document));
     const { network } = parsed.config;
@@ -112,6 +114,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.connections = networks.connections;
     this.node.addValidation({ validate: () => [stack, ...new Set(stacks.values())].flatMap(explainTooManyResources) });
     this.node.addValidation({ validate: () => explainLifecycleRules(bucket, network) });
+    this.node.addValidation({ validate: () => explainRemovalPolicies(props, databases) });
   }
 
   /** Allows `status`, `list`, `verify` and the console, but no decryption. No grant reaches the second vault. */

@@ -1,4 +1,4 @@
-import { Annotations, type IResource, Reference, Stack, Token, Tokenization } from 'aws-cdk-lib';
+import { Annotations, CfnDeletionPolicy, type IResource, Reference, Stack, Token, Tokenization } from 'aws-cdk-lib';
 import { AccountPrincipal, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import { CfnKey, Key } from 'aws-cdk-lib/aws-kms';
 import { CfnDBCluster, CfnDBInstance, DatabaseInstanceReadReplica } from 'aws-cdk-lib/aws-rds';
@@ -22,7 +22,7 @@ export function assertSameEnvironment(scope: Construct, resource: IResource | St
     if (Token.isUnresolved(own[name]) || Token.isUnresolved(other) || own[name] === other) continue;
     throw new PropsInvalid(
       `${resource.node.path} is in the ${name} ${other}, and ${scope.node.path} in ${own[name]}`,
-      `Put a Ledgerhold construct into a stack of that ${name}. For a copy elsewhere, use \`secondVault\`.`,
+      `Give one in ${own[name]}, or put a Ledgerhold construct into a stack of that ${name}. For a copy elsewhere, use \`secondVault\`.`,
     );
   }
 }
@@ -105,6 +105,27 @@ export function explainLifecycleRules(bucket: IBucket | undefined, network: stri
   return harms.map(({ text, remedy }) => `${text}. ${remedy}`);
 }
 
+/** Call it at synthesis: an app may change removal policies until then. */
+export function explainRemovalPolicies(props: ResourceProps, databases: Iterable<Database>): string[] {
+  const { bucket, encryptionKey, signingKey } = props;
+  const keys = new Set([bucket?.encryptionKey, encryptionKey, signingKey, ...[...databases].map(findDatabaseKey)]);
+  const problems = [...keys].flatMap((key) => {
+    const defined = key?.node.defaultChild;
+    if (!(defined instanceof CfnKey) || defined.cfnOptions.deletionPolicy !== CfnDeletionPolicy.DELETE) return [];
+    return `${key?.node.path} would be deleted with its stack, but backups need it. Give it \`RemovalPolicy.RETAIN\`.`;
+  });
+  if (bucket?.node.tryFindChild('AutoDeleteObjectsCustomResource') === undefined) return problems;
+  return [...problems, `${bucket.node.path} would be emptied with its stack. Leave out \`autoDeleteObjects\`.`];
+}
+
+/** Undefined unless this app defines both the database and its key. */
+function findDatabaseKey({ node: { defaultChild: defined } }: Database): Key | undefined {
+  if (!(defined instanceof CfnDBInstance || defined instanceof CfnDBCluster)) return undefined;
+  const reference = Tokenization.reverse(defined.kmsKeyId, { failConcat: false });
+  const key = reference && Reference.isReference(reference) ? reference.target.node.scope : undefined;
+  return key instanceof Key ? key : undefined;
+}
+
 /** Lets each role of `parts` that reads a secret decrypt it, if it has a key of its own. */
 export function allowDecryptingSecret(parts: readonly Construct[], { encryptionKey, secretFullArn }: ISecret): void {
   if (encryptionKey === undefined) return;
@@ -135,9 +156,8 @@ export function shareDatabaseKey(database: Database, storage: Storage, second: S
     const message = `${database.node.path} has no KMS key of its own, so no snapshot of it can reach the second vault`;
     throw new PropsInvalid(message, 'Give it a `storageEncryptionKey`. That replaces a deployed database: restore it.');
   }
-  const reference = isDefined ? Tokenization.reverse(defined.kmsKeyId, { failConcat: false }) : undefined;
-  const key = reference && Reference.isReference(reference) ? reference.target.node.scope : undefined;
-  if (!(key instanceof Key)) {
+  const key = findDatabaseKey(database);
+  if (key === undefined) {
     const text = `the key of ${database.node.path} is not defined in this app: add the statement of docs/second-vault.md to its policy`;
     return Annotations.of(storage).addWarningV2('ledgerhold:database-key', text);
   }

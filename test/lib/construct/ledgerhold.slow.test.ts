@@ -2,11 +2,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { App, CfnParameter, CfnResource, Duration, Fn, SecretValue, Stack, Token } from 'aws-cdk-lib';
+import { App, CfnParameter, CfnResource, Duration, Fn, RemovalPolicy, SecretValue, Stack, Token } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { InstanceType, type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
-import { Alias, Key } from 'aws-cdk-lib/aws-kms';
+import { Alias, Key, KeySpec, KeyUsage } from 'aws-cdk-lib/aws-kms';
 import {
   DatabaseCluster,
   DatabaseInstance,
@@ -269,6 +269,27 @@ test('a lifecycle rule that would delete or archive backups fails the synthesis,
   );
 });
 
+test('a bucket or key that would take backups with it when its stack is deleted fails the synthesis', () => {
+  const stack = createStack();
+  const removalPolicy = RemovalPolicy.DESTROY;
+  const createKey = (id: string) => new Key(stack, id, { removalPolicy });
+  const bucket = new Bucket(stack, 'Own', {
+    versioned: true,
+    objectLockEnabled: true,
+    encryptionKey: createKey('BucketKey'),
+    autoDeleteObjects: true,
+    removalPolicy,
+  }) as IBucket;
+  const signingKey = new Key(stack, 'SigningKey', { keySpec: KeySpec.ECC_NIST_P256, keyUsage: KeyUsage.SIGN_VERIFY });
+  const participant = createInstance(stack, { storageEncryptionKey: createKey('DbKey') });
+  const nodes = [{ name: 'one', protocol: 'canton', components: { participant } }];
+  new Ledgerhold(stack, 'Backup', { network: 'acme', bucket, encryptionKey: createKey('DumpKey'), signingKey, nodes });
+  signingKey.applyRemovalPolicy(removalPolicy);
+  expect(() => Template.fromStack(stack)).toThrow(
+    /BucketKey would be deleted.*DumpKey.*SigningKey.*DbKey.*Own would be emptied/s,
+  );
+});
+
 describe('past the limit of a stack', () => {
   test('synthesis says how to move a node to another stack', () => {
     const stack = createStack();
@@ -362,6 +383,14 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
     'a key of another Region',
     (stack) => ({ encryptionKey: Key.fromKeyArn(stack, 'K', 'arn:aws:kms:eu-west-1:111111111111:key/a') }),
     /region eu-west-1/,
+  ],
+  [
+    'a bucket whose key is in another Region',
+    (stack) => {
+      const encryptionKey = Key.fromKeyArn(stack, 'K', 'arn:aws:kms:eu-west-1:111111111111:key/a');
+      return { bucket: Bucket.fromBucketAttributes(stack, 'B', { bucketName: 'own', encryptionKey }) };
+    },
+    /K is in the region eu-west-1/,
   ],
   [
     'a database of another Region',
