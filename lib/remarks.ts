@@ -24,7 +24,7 @@ export function addRemarks(scope: Construct, remarks: readonly Remark[]): void {
 }
 
 /** Never an error, which would block the deployment of the other nodes too. */
-export const toRemark = ({ id, message, remedy }: AwsProblem): Remark => ({
+export const toRemark = ({ id, message, remedy }: Pick<AwsProblem, 'id' | 'message' | 'remedy'>): Remark => ({
   id: `ledgerhold:${id}`,
   text: `${message}. ${remedy}`,
   warns: true,

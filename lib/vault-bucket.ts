@@ -1,10 +1,11 @@
-import { Annotations, Duration, RemovalPolicy, Stack, Validations } from 'aws-cdk-lib';
+import { Duration, RemovalPolicy, Stack, Validations } from 'aws-cdk-lib';
 import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
 import { HIDDEN_VERSION_DAYS } from '../src/core/cost/stored-sets.ts';
 import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../src/core/members/bucket-policy.ts';
+import { addToPolicyOrWarn } from './resource-policy.ts';
 
 export interface VaultBucketProps {
   /** The KMS key that encrypts the bucket's objects at rest. */
@@ -56,9 +57,7 @@ export function protectOwnBucket(scope: Construct, bucket: IBucket, prefix: stri
   for (const statement of buildDenyOverwriteAndDeleteStatements(inVault, '')) {
     // Several networks may share the bucket, and S3 refuses a policy that repeats a `Sid`.
     const { Sid: _, ...unnamed } = statement.toStatementJson();
-    if (bucket.addToResourcePolicy(PolicyStatement.fromJson(unnamed)).statementAdded) continue;
-    const text = `${bucket.node.path} is imported, so add this to its policy yourself: ${JSON.stringify(unnamed)}`;
-    Annotations.of(scope).addWarningV2('ledgerhold:bucket-policy', text);
+    addToPolicyOrWarn(scope, 'ledgerhold:bucket-policy', bucket, PolicyStatement.fromJson(unnamed));
   }
   return bucket;
 }

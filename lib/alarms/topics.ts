@@ -1,12 +1,13 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions';
-import { ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+import { PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
 import type { ResourceProps } from '../props.ts';
+import { addToPolicyOrWarn } from '../resource-policy.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */
@@ -53,6 +54,9 @@ export class AlarmTopics extends Construct {
     this.pages = (own.pagerTopic as Topic | undefined) ?? createTopic('Pages');
     masterKey?.grantEncryptDecrypt(alarms);
     for (const topic of [this.all, this.pages]) topic.grantPublish(alarms);
+    const useKey = { principals: [alarms], actions: ['kms:Decrypt', 'kms:GenerateDataKey*'], resources: ['*'] };
+    for (const key of new Set([own.alarmTopic?.masterKey, own.pagerTopic?.masterKey]))
+      if (key !== undefined) addToPolicyOrWarn(this, 'ledgerhold:topic-key', key, new PolicyStatement(useKey));
     for (const email of emails) this.all.addSubscription(new EmailSubscription(email));
     const how = Token.isUnresolved(pager) ? { protocol: SubscriptionProtocol.HTTPS } : {};
     if (pager !== undefined) this.pages.addSubscription(new UrlSubscription(pager, how));

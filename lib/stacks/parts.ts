@@ -1,5 +1,6 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { PAGER_ONLY } from '../../src/config/aws/problems.ts';
 import type { Config } from '../../src/config/schema.ts';
 import type { getStackName } from '../../src/core/deployed-names.ts';
 import { buildBackupProps, buildChainProps } from '../backup-props.ts';
@@ -9,6 +10,7 @@ import { GroupBackup, type GroupBackupProps } from '../group-backup.ts';
 import { MemberApi } from '../members/api.ts';
 import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
+import { toRemark } from '../remarks.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 
 /** A construct that can be added and removed alone, if it has a stack of its own. */
@@ -35,8 +37,10 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   const placeGroup = (group: number, node?: string) =>
     place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
   // Whoever gives a topic has subscribed to it elsewhere.
-  const hasTopic = (own.alarmTopic ?? own.pagerTopic) !== undefined;
-  const remarks = (first.remarks ?? []).filter(({ id }) => !hasTopic || id !== 'ledgerhold:notifies-nobody');
+  const remarks = (first.remarks ?? []).flatMap((remark) => {
+    if (remark.id !== 'ledgerhold:notifies-nobody' || (own.alarmTopic ?? own.pagerTopic) === undefined) return [remark];
+    return own.alarmTopic === undefined ? [toRemark(PAGER_ONLY)] : [];
+  });
   const main = new GroupBackup(...placeGroup(1), { ...first, remarks, own, document });
   const shared = { storage: main.storage, watch: main.watch };
   for (const props of others)

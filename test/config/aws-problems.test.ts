@@ -164,5 +164,6 @@ test('an AWS deployment with no alarm recipients gets a warning, even if `serve`
   const warn = (notify?: object) => summarize(parse([canton('a')], { aws, notify }), { isDeploying: true });
   expect(warn()).toEqual(['warn notifies-nobody acme']);
   expect(warn({ slack: { url: 'https://chat.example.com/hook' } })).toEqual(['warn notifies-nobody acme']);
-  expect(warn({ pager: 'https://pager.example.com/hook' })).toEqual([]);
+  expect(warn({ pager: 'https://pager.example.com/hook' })).toEqual(['warn notifies-nobody acme']);
+  expect(warn({ emails: ['ops@example.com'] })).toEqual([]);
 });

@@ -184,8 +184,15 @@ const findReorderedVpcs = (config: Config): AwsProblem[] =>
     remedy: `Write them in the same order. If ${node} is deployed in another stack than ${like}, keep it there instead: add \`stackGroup: NAME\` to its \`vpc\`, with one name for all nodes with that order.`,
   }));
 
+export const PAGER_ONLY = {
+  id: 'notifies-nobody',
+  message: 'this deployment has only a pager, so it notifies nobody of alarms that are not urgent',
+  remedy: 'Write `notify: { emails: [ADDRESS] }`, or give the construct an `alarmTopic`.',
+};
+
 function findMissingListeners({ network, notify }: Config): AwsProblem[] {
-  if (notify?.emails !== undefined || notify?.pager !== undefined) return [];
+  if (notify?.emails !== undefined) return [];
+  if (notify?.pager !== undefined) return [{ ...PAGER_ONLY, subject: network, severity: 'warn' }];
   const message = 'this deployment notifies nobody: if backups stop, only the CloudWatch console shows it';
   const remedy =
     'Write `notify: { emails: [ADDRESS] }`, and `notify.pager` for urgent alarms. AWS uses no other receiver.';

@@ -290,6 +290,42 @@ test('a bucket or key that would take backups with it when its stack is deleted 
   );
 });
 
+describe('with an imported bucket, and only a pager topic under an imported key', () => {
+  const stack = createStack();
+  const key = Key.fromKeyArn(stack, 'Key', 'arn:aws:kms:eu-central-1:111111111111:key/a');
+  new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    bucket: Bucket.fromBucketAttributes(stack, 'Own', { bucketName: 'own', encryptionKey: key }),
+    pagerTopic: new Topic(stack, 'Pager', { masterKey: key }) as ITopic,
+    nodes: [createNode(stack)],
+  });
+  const warnings = stack.node
+    .findAll()
+    .flatMap(({ node }) => node.metadata)
+    .flatMap(({ type, data }) => (type === 'aws:cdk:warning' ? [data] : []))
+    .join('\n');
+  const readStatement = (id: string) => JSON.parse(new RegExp(`${id} is imported.*?({.*})`).exec(warnings)?.[1] ?? '');
+
+  test('synthesis warns that non-urgent alarms reach nobody', () => {
+    expect(warnings).toContain('notifies nobody of alarms that are not urgent');
+  });
+
+  test('synthesis prints the statement that lets CloudWatch use an imported topic key', () => {
+    expect(readStatement('Key')).toEqual({
+      Effect: 'Allow',
+      Principal: { Service: 'cloudwatch.amazonaws.com' },
+      Action: ['kms:Decrypt', 'kms:GenerateDataKey*'],
+      Resource: '*',
+      Condition: { StringEquals: { 'aws:SourceAccount': env.account } },
+    });
+  });
+
+  test('the policy printed for an imported bucket has no CDK tokens', () => {
+    expect(readStatement('Own')).toMatchObject({ Resource: 'arn:aws:s3:::own/acme/*' });
+    expect(warnings).not.toMatch(/Token|YOUR-VALUE/);
+  });
+});
+
 describe('past the limit of a stack', () => {
   test('synthesis says how to move a node to another stack', () => {
     const stack = createStack();
