@@ -60,16 +60,7 @@ export interface LedgerholdProps extends ResourceProps {
    * A copy in another account or Region. It gets a stack of its own, `secondVaultStack`.
    * @default - no copy
    */
-  readonly secondVault?: {
-    readonly bucket: string;
-    readonly account: string;
-    readonly region: string;
-    /**
-     * How many backups of each node the second account keeps.
-     * @default - all
-     */
-    readonly retention?: LedgerholdProps['retention'];
-  };
+  readonly secondVault?: SecondVaultProps;
   /**
    * The consortium members that receive the chains' files, with their AWS accounts.
    * @default - none
@@ -85,6 +76,21 @@ export interface LedgerholdProps extends ResourceProps {
    * @default - none
    */
   readonly settings?: Settings;
+}
+
+/** The bucket that `secondVaultStack` creates. No value may be a token. */
+export interface SecondVaultProps {
+  /** Its name. */
+  readonly bucket: string;
+  /** Its AWS account. */
+  readonly account: string;
+  /** Its Region. */
+  readonly region: string;
+  /**
+   * How many backups of each node the second account keeps.
+   * @default - all
+   */
+  readonly retention?: LedgerholdProps['retention'];
 }
 
 /** Keys of the config. A value may also be a `Duration`, an `ISecret` or a token. */

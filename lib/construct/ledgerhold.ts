@@ -21,6 +21,7 @@ import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { createParts } from '../stacks/parts.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import { isChain, isPlainObject, merge, toConfigDocument } from './document.ts';
+import { assertKnownProps } from './known-props.ts';
 import { NodeNetworks } from './node-networks.ts';
 import { grantOperator } from './operator-grants.ts';
 import {
@@ -71,6 +72,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     super(scope, id);
     const stack = Stack.of(this);
     const stacks = readNodeStacks(stack, props?.nodes);
+    assertKnownProps(props);
     const networks = new NodeNetworks(this, 'Networks');
     const { document, secrets, databases } = toConfigDocument(props, (node) => {
       const vpc = networks.place(node);

@@ -16,6 +16,13 @@ export interface TokenConfig {
 
 /** Checks a document with the schema of `ledgerhold.yaml`. Paths in it start at `file`. Throws `PropsInvalid`. */
 export function parseDocumentWithTokens(scope: Construct, file: string, document: Settings): TokenConfig {
+  mapStrings(document['secondVault'], '', (text, key) => {
+    if (!Token.isUnresolved(text)) return text;
+    throw new PropsInvalid(
+      `\`${key}\` of the second vault cannot be a token`,
+      'Give a fixed text: two stacks need it.',
+    );
+  });
   const standIns = new Map<string, readonly [standIn: string, token: string]>();
   const withStandIns = mapStrings(document, '', (text, key) => {
     if (!Token.isUnresolved(text)) return text;

@@ -168,7 +168,7 @@ describe('with resources that the app defines', () => {
     );
 
   test('CDK tokens reach the functions, their policies and the published config', () => {
-    expect(text).not.toMatch(/token-\d|-f{16}\d/);
+    expect(text + JSON.stringify(readResources(backup.secondVaultStack as Stack))).not.toMatch(/token-\d|-f{16}\d/);
     expect(JSON.stringify(listPolicy(/StartCapture/))).toMatch(/:db:<App[0-9A-F]{8}>/);
     expect(readPublishedConfig(template).nodes[0]).toMatchObject({
       identities: { url: 'https://<Host>/api/validator' },
@@ -370,6 +370,15 @@ const createParameter = (stack: Stack) => new CfnParameter(stack, 'Given').value
 test.each<[string, (stack: Stack) => object, RegExp]>([
   ['no nodes', () => ({ nodes: undefined }), /`nodes` is missing/],
   ['an empty place among the nodes', () => ({ nodes: [undefined] }), /nodes\[0\] is not a node/],
+  ['a misspelt prop', () => ({ secondvault: secondVault }), /`secondvault` is not a prop.*"secondVault"/s],
+  ['a misspelt prop of a node', withNode(() => ({ evry: Duration.hours(1) })), /`nodes\[0\]\.evry`.*"every"/s],
+  ['null as settings', () => ({ settings: null }), /`settings` has the wrong type/],
+  ['null as a node’s settings', withNode(() => ({ settings: null })), /`nodes\[0\]\.settings` has the wrong type/],
+  [
+    'a token as the off-site bucket',
+    (stack) => ({ secondVault: { ...secondVault, bucket: createParameter(stack) } }),
+    /`bucket` of the second vault cannot be a token/,
+  ],
   ['a name as a bucket', () => ({ bucket: 'acme-vault' }), /`bucket` is not an `s3\.IBucket`/],
   ['a key as a topic', (stack) => ({ alarmTopic: new Key(stack, 'K') }), /`alarmTopic` is not an `sns\.ITopic`/],
   ['a name as a stack', withNode(() => ({ stack: 'More' })), /`stack` of two is not a Stack/],
@@ -498,5 +507,7 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
 test('the reference docs match the types, and each optional prop has a default', () => {
   const reference = renderConstructReference();
   expect(readFileSync(join(import.meta.dirname, '../../../spec/construct.md'), 'utf8')).toBe(reference);
+  const types = readFileSync(join(import.meta.dirname, '../../../lib/props.ts'), 'utf8');
+  expect(reference.match(/(?<=^\| `)\w+\??(?=` )/gm)).toEqual(types.match(/(?<=^ +readonly )\w+\??/gm));
   expect(reference).not.toMatch(/^\| `\w+\?`.*\| \|$/m);
 });
