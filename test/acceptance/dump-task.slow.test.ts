@@ -29,12 +29,14 @@ import { ORDER_VARIABLE } from '../../src/core/sets/dump-task.ts';
 import { Run } from '../../src/core/sets/run.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { createBackupRuntime } from '../../src/features/backup/runtime/backup.ts';
+import { createAgeDecryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { createOriginAllowlist } from '../../src/io/http-guard.ts';
 import { formatSourceWithoutCredentials } from '../../src/io/postgres/connection.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { captureIdentities } from '../../src/protocols/splice/identities.ts';
+import { createDecompressor } from '../../src/vault/compression.ts';
 import { getAttemptPrefix } from '../../src/vault/layout.ts';
 import { claimSlotLease, endLeaseIfHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
@@ -47,6 +49,7 @@ import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import { createFakeKms } from '../fakes/aws/kms.ts';
 import { OWNER } from '../fakes/aws/s3-memory.ts';
 import { ServiceFault, serveAwsJson } from '../support/aws-json.ts';
+import { collect } from '../support/bytes.ts';
 import type { Loopback } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
@@ -142,8 +145,8 @@ describeWithPostgres('the program of the dump task', () => {
     return order;
   }
 
-  function start(order: Order) {
-    const program = launch({ [ORDER_VARIABLE]: JSON.stringify(order) });
+  function start(order: Order, environment: Readonly<Record<string, string>> = {}) {
+    const program = launch({ ...environment, [ORDER_VARIABLE]: JSON.stringify(order) });
     let log = '';
     program.stdout?.on('data', (text) => {
       log += text;
@@ -187,6 +190,20 @@ describeWithPostgres('the program of the dump task', () => {
     const password = new URL(network.participantUrl).password;
     const everything = [log, ...[...s3.memory.objects.values()].map(({ body }) => body.toString('latin1'))].join();
     if (password !== '') expect(everything).not.toContain(password);
+  });
+
+  test('each age recipient of a dump task can decrypt its dump without KMS', async () => {
+    const keys = [await generateAgeIdentity(), await generateAgeIdentity()];
+    const order = await claimed(orderAt('recipients'));
+    const ENVELOPE_RECIPIENTS = keys.map(({ recipient }) => recipient).join(' ');
+    expect(await start(order, { ENVELOPE_RECIPIENTS }).ended).toMatchObject({ code: 0 });
+    const name = (await keysOf(order)).find((each) => each.startsWith('participant.dump'));
+    const key = `${getAttemptPrefix(order.node, order.slot, order.fence)}${name}`;
+    const decompress = createDecompressor('zstd', (cause) => new Error('not zstd', { cause }));
+    for (const { identity } of keys) {
+      const dump = await collect(decompress(createAgeDecryption(identity)(vault.read(key))));
+      expect(String(dump.subarray(0, 5))).toBe('PGDMP');
+    }
   });
 
   test('a duplicate dump task for the same attempt does not disturb the first', async () => {

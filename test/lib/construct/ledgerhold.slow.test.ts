@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { App, CfnParameter, CfnResource, Duration, Fn, RemovalPolicy, SecretValue, Stack, Token } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
-import { InstanceType, type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { InstanceType, type IVpc, SecurityGroup, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { Alias, Key, KeySpec, KeyUsage } from 'aws-cdk-lib/aws-kms';
 import {
@@ -59,6 +59,10 @@ test('a deployment defined in YAML or in CDK props gives the same resources', ()
 aws: { account: '111111111111', region: eu-central-1, drills: { every: 30 days } }
 members: [{ id: bank-a, account: '333333333333' }]
 retention: { keepLast: 6 }
+encryption: { recipients: [${recipient}] }
+secondVault:
+  s3: { bucket: acme-second, prefix: acme, account: '222222222222', region: eu-west-1 }
+  retention: { keepLast: 3 }
 nodes:
   - name: validator-1
     protocol: splice
@@ -67,24 +71,42 @@ nodes:
       url: ${login.url}
       auth: { tokenUrl: ${login.tokenUrl}, clientId: me, clientSecret: { secretsManager: '${SECRET_ARN}' } }
     components: { validator-app: { rds: app }, participant: { rdsCluster: participant } }
+    vpc: &vpc { id: vpc-0a1b2c3d, subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }
+  - name: dumped
+    protocol: canton
+    components: { participant: { postgres: { url: { secretsManager: '${SECRET_ARN}' } } } }
+    vpc: *vpc
+    fargate: {}
   - { name: chain, protocol: ethereum, client: besu, enabled: true, monitor: { rpc: https://m.example.com },
       validators: [{ name: bank-a, rpc: https://a.example.com }] }
 `,
   );
   const fromFile = createStack();
   const fromProps = createStack();
-  Ledgerhold.fromConfigFile(fromFile, 'Backup', file);
-  new Ledgerhold(fromProps, 'Backup', {
+  const secret = Secret.fromSecretCompleteArn(fromProps, 'Secret', SECRET_ARN);
+  const placement = {
+    vpc: Vpc.fromVpcAttributes(fromProps, 'Vpc', {
+      vpcId: 'vpc-0a1b2c3d',
+      availabilityZones: ['eu-central-1a'],
+      privateSubnetIds: ['subnet-0a1b2c3d'],
+    }),
+    securityGroups: [SecurityGroup.fromSecurityGroupId(fromProps, 'Group', 'sg-0a1b2c3d')],
+  };
+  const secondFromFile = Ledgerhold.fromConfigFile(fromFile, 'Backup', file).secondVaultStack as Stack;
+  const { secondVaultStack } = new Ledgerhold(fromProps, 'Backup', {
     network: 'acme',
     testRestoreEvery: Duration.days(30),
     members: [{ id: 'bank-a', account: '333333333333' }],
     retention: { keepLast: 6 },
+    recipients: [recipient],
+    secondVault: { ...secondVault, retention: { keepLast: 3 } },
     nodes: [
       {
         name: 'validator-1',
         protocol: 'splice',
         every: Duration.hours(2),
-        identities: { ...login, clientSecret: Secret.fromSecretCompleteArn(fromProps, 'Secret', SECRET_ARN) },
+        identities: { ...login, clientSecret: secret },
+        ...placement,
         components: {
           'validator-app': importInstance(fromProps, 'app'),
           participant: DatabaseCluster.fromDatabaseClusterAttributes(fromProps, 'Cluster', {
@@ -92,6 +114,7 @@ nodes:
           }),
         },
       },
+      { name: 'dumped', protocol: 'canton', components: { participant: { database: secret } }, ...placement },
       {
         name: 'chain',
         protocol: 'ethereum',
@@ -112,9 +135,10 @@ nodes:
     };
   });
   expect(found).toEqual(expected);
+  expect(readResources(secondVaultStack as Stack)).toEqual(readResources(secondFromFile));
   const listTypes = (stacks: readonly Stack[]) =>
     stacks.flatMap((stack) => Object.values<{ Type: string }>(readResources(stack)).map(({ Type }) => Type)).sort();
-  expect(listTypes([fromProps])).toEqual(listTypes(createStacks(createApp(), file)));
+  expect(listTypes([fromProps, secondVaultStack as Stack])).toEqual(listTypes(createStacks(createApp(), file)));
 });
 
 describe('with resources that the app defines', () => {
@@ -175,6 +199,26 @@ describe('with resources that the app defines', () => {
       components: { 'validator-app': { rds: expect.stringMatching(/^<App/) } },
       vpc: { id: expect.stringMatching(/^<Vpc/) },
     });
+  });
+
+  test('dump tasks are deployed with the age recipients', () => {
+    const Environment = Match.arrayWith([{ Name: 'ENVELOPE_RECIPIENTS', Value: recipient }]);
+    template.hasResourceProperties('AWS::ECS::TaskDefinition', { ContainerDefinitions: [{ Environment }] });
+  });
+
+  test('the role that copies snapshots off-site may create the service-linked role of RDS, and no other', () => {
+    const statements = listStatements(
+      Template.fromStack(backup.secondVaultStack as Stack),
+      'AWS::IAM::Policy',
+      /Keeper/,
+    );
+    expect(statements.filter(({ Action }) => String(Action).includes('iam:'))).toMatchObject([
+      {
+        Action: 'iam:CreateServiceLinkedRole',
+        Resource: 'arn:aws:iam::222222222222:role/aws-service-role/rds.amazonaws.com/AWSServiceRoleForRDS',
+        Condition: { StringEquals: { 'iam:AWSServiceName': 'rds.amazonaws.com' } },
+      },
+    ]);
   });
 
   test('only the role that reads a secret may decrypt it', () => {
