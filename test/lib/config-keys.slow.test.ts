@@ -3,38 +3,18 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { parse } from 'yaml';
+import { buildBackupProps } from '../../lib/backup-props.ts';
 import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { StepLambda, UNBUNDLED } from '../../lib/step-lambda.ts';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
-import { generateAgeIdentity } from '../../src/io/age.ts';
+import { buildJsonSchema } from '../../src/config/json-schema.ts';
+import { getErrorMessage } from '../../src/core/errors.ts';
+import { DEPLOYABLE, UNSUPPORTED } from '../support/deployment/every-key.ts';
 import { listResources, type Properties } from '../support/deployment/resources.ts';
 
 const example: Properties = parse(
   readFileSync(join(import.meta.dirname, '../../examples/on-aws/ledgerhold.yaml'), 'utf8'),
 );
-const [validator, ...otherNodes] = example['nodes'];
-
-/** The example, with the keys that it leaves out. */
-const FULL = {
-  ...example,
-  aws: {
-    ...example['aws'],
-    apiLogs: true,
-    tags: { team: 'custody-team' },
-    objectLock: { mode: 'compliance', records: '400 days', artifacts: '20 days' },
-  },
-  encryption: { recipients: [(await generateAgeIdentity()).recipient] },
-  notify: {
-    emails: ['ops@example.com'],
-    pager: 'https://pager.example.com/a',
-    slack: { url: 'https://chat.example.com/a' },
-  },
-  restore: { people: 2 },
-  nodes: [
-    { ...validator, maxSpread: '2 hours', maxSetAge: '20 days', deployment: { compose: { dir: './compose' } } },
-    ...otherNodes,
-  ],
-};
 
 /** All that would be deployed, as text, and what `cdk` would print. */
 function synthesize(config: object) {
@@ -70,12 +50,12 @@ function listLeaves(value: unknown, path: Path = []): { path: Path; key: string;
 function vary(value: unknown): unknown {
   if (typeof value === 'number') return value / 2 === Math.round(value / 2) ? value / 2 : value + 1;
   if (typeof value === 'boolean') return !value;
-  const [, count, unit] = /^(\d+)( \w+)$/.exec(String(value)) ?? [];
+  const [, count, unit] = /^(\d+)( [\w/]+)$/.exec(String(value)) ?? [];
   return count === undefined ? undefined : `${Number(count) * 2}${unit}`;
 }
 
-function changesOrIsRefused(path: Path, value: unknown, before: string): boolean {
-  const changed = JSON.parse(JSON.stringify(FULL));
+function changesOrIsRefused(config: object, path: Path, value: unknown, before: string): boolean {
+  const changed = JSON.parse(JSON.stringify(config));
   path.slice(0, -1).reduce((at, name) => at[name], changed)[path.at(-1) ?? ''] = vary(value);
   try {
     return synthesize(changed).deployed !== before;
@@ -85,21 +65,70 @@ function changesOrIsRefused(path: Path, value: unknown, before: string): boolean
   }
 }
 
-const { deployed, printed } = synthesize(FULL);
-const named = [...printed.matchAll(/does not use (.*); only/g)].flatMap(([, keys = '']) => keys.split(', '));
+/** A reference to a secret counts as one key. */
+function listSchemaKeys(schema: Properties, key = ''): string[] {
+  const { properties = {}, items, additionalProperties, anyOf = [], oneOf = [], allOf = [] } = schema;
+  if ('secretsManager' in properties) return [key.slice(1)];
+  const inner = [
+    ...[...anyOf, ...oneOf, ...allOf].flatMap((each) => listSchemaKeys(each, key)),
+    ...Object.entries<Properties>(properties).flatMap(([name, each]) => listSchemaKeys(each, `${key}.${name}`)),
+    ...(items ? listSchemaKeys(items, `${key}[]`) : []),
+    ...(typeof additionalProperties === 'object' ? listSchemaKeys(additionalProperties, `${key}.*`) : []),
+  ];
+  return inner.length > 0 ? inner : [key.slice(1)];
+}
+
+const isWithin = (key: string, outer: string) =>
+  key === outer || ['.', '['].some((next) => key.startsWith(outer + next));
+const toSchemaKey = (key: string) => key.replace(/\.(components|tags)\.[^.]+/, '.$1.*');
+
+const results = [...DEPLOYABLE, example].map((config) => {
+  const result = synthesize(config);
+  const unused = [...result.printed.matchAll(/does not use (.*); only/g)].flatMap(([, keys = '']) => keys.split(', '));
+  return { ...result, config, unused };
+});
+const printed = results.map((each) => each.printed).join('\n');
+const named = results.flatMap(({ unused }) => unused);
+
+test('the test for ignored config keys covers every key of the schema', () => {
+  const written = results.flatMap(({ config }) => listLeaves(config)).map(({ key }) => toSchemaKey(key));
+  const reported = [...named.map(toSchemaKey), ...Object.keys(UNSUPPORTED)];
+  const missing = [...new Set(listSchemaKeys(buildJsonSchema()))].filter(
+    (key) => !written.some((each) => isWithin(each, key)) && !reported.some((each) => isWithin(key, each)),
+  );
+  expect(missing).toEqual([]);
+});
 
 test('no config key is silently ignored by an AWS deployment', () => {
-  const isNamed = (key: string) => named.some((each) => key === each || key.startsWith(`${each}.`));
-  const isDeployedAsWritten = (value: unknown) => typeof value === 'string' && deployed.includes(value);
-  const open = listLeaves(FULL).filter(({ key, value }) => !isNamed(key) && !isDeployedAsWritten(value));
-  const ignored = [...Map.groupBy(open, ({ key }) => key)].filter(
-    ([, leaves]) => !leaves.some(({ path, value }) => changesOrIsRefused(path, value, deployed)),
+  // Each costs a synthesis, so it is tried until it has had an effect once.
+  const effective = new Set<string>();
+  const open = results.flatMap(({ config, deployed, unused }) =>
+    listLeaves(config)
+      .filter(({ key }) => !unused.some((each) => isWithin(key, each)))
+      .filter(({ value }) => typeof value !== 'string' || !deployed.includes(value))
+      .map((leaf) => ({ ...leaf, config, deployed })),
   );
-  expect(ignored.map(([key]) => key)).toEqual([]);
+  for (const { key, config, path, value, deployed } of open)
+    if (!effective.has(key) && changesOrIsRefused(config, path, value, deployed)) effective.add(key);
+  expect(open.map(({ key }) => key).filter((key) => !effective.has(key))).toEqual([]);
+});
+
+function explainProblems(config: object): string {
+  try {
+    return JSON.stringify(
+      buildBackupProps(parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify(config)))[0].remarks,
+    );
+  } catch (error) {
+    return getErrorMessage(error);
+  }
+}
+
+test.each(Object.entries(UNSUPPORTED))('synthesis says that a config with %s cannot work on AWS', (_, config) => {
+  expect(explainProblems(config)).toMatch(/no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`/);
 });
 
 test('synthesis warns of notification settings that AWS ignores, and notes CLI-only settings', () => {
-  expect(printed).toMatch(/warning the deployment does not use notify\.slack; only `ledgerhold serve` does/);
+  expect(printed).toMatch(/warning the deployment does not use .*notify\.slack.*; only `ledgerhold serve` does/);
   expect(printed).toMatch(/info the deployment does not use .*nodes\[]\.deployment.*; only the command line does/);
   expect(named).not.toContain('encryption.recipients');
 });

@@ -1,0 +1,247 @@
+import { randomBytes, randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
+
+const aws = { account: '111111111111', region: 'eu-central-1' };
+const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
+const toSecretArn = (name: string) => `arn:aws:secretsmanager:eu-central-1:111111111111:secret:${name}-AbCdEf`;
+const createSecret = () => ({ secretsManager: toSecretArn(randomUUID()) });
+const createKeyArn = (place = 'eu-central-1:111111111111') => `arn:aws:kms:${place}:key/${randomUUID()}`;
+const toUrl = (name: string) => `https://${name}.example.com/a`;
+
+const canton = { name: 'one', protocol: 'canton', components: { participant: { rds: 'one-db' } } };
+const splice = {
+  name: 'validator',
+  protocol: 'splice',
+  components: { 'validator-app': { rds: 'app-db' }, participant: { rds: 'participant-db' } },
+};
+const users = { name: 'users', protocol: 'canton-users', ledgerApi: toUrl('ledger') };
+const multichain = {
+  name: 'master',
+  protocol: 'multichain',
+  blockchain: 'chain-1',
+  rpc: 'https://master.example.com',
+  auth: { user: 'rpc-user', password: createSecret() },
+};
+const chain = {
+  name: 'chain',
+  protocol: 'ethereum',
+  client: 'besu',
+  enabled: true,
+  monitor: { rpc: toUrl('monitor') },
+  validators: [{ name: 'bank-a', rpc: toUrl('bank-a') }],
+};
+const createLogin = (name: string) => ({
+  tokenUrl: toUrl(name),
+  clientId: `${name}-client`,
+  audience: `${name}-audience`,
+  scope: `${name}-scope`,
+});
+const createKeyLogin = (name: string) => ({
+  ...createLogin(name),
+  method: 'private_key_jwt',
+  privateKey: createSecret(),
+  keyId: `${name}-key-id`,
+});
+const unsafe = { user: 'unsafe-user', audience: toUrl('unsafe') };
+const peer = { rpc: 'https://peer.example.com', auth: { password: createSecret() } };
+const commands = { stop: 'stop-it', start: 'start-it' };
+/** Synthesis only bundles it, so any JSON file will do. */
+const genesis = join(import.meta.dirname, '../../../cdk.json');
+const url = 'postgres://backup@db.example.com/participant';
+const s3 = { bucket: 'second-bucket', account: '222222222222', region: 'eu-west-1' };
+const credentials = { accessKeyId: createSecret(), secretAccessKey: createSecret() };
+const gcs = { bucket: 'google-bucket' };
+const azure = { account: 'azureaccount', container: 'azure-container' };
+
+const withKeys = (keys: object) => ({ network: 'acme', aws, nodes: [canton], ...keys });
+const withNodes = (...nodes: object[]) => withKeys({ nodes });
+const withPostgres = (keys: object) =>
+  withNodes({ ...canton, vpc, fargate: {}, components: { participant: { postgres: { url, ...keys } } } });
+
+/** Small configs with the keys that examples/on-aws leaves out. Values differ, so that a template shows whose they are. */
+export const DEPLOYABLE: readonly object[] = [
+  withKeys({
+    aws: {
+      ...aws,
+      regionInNames: true,
+      tags: { team: 'custody-team' },
+      objectLock: { mode: 'compliance', records: '400 days', artifacts: '20 days' },
+    },
+    encryption: { recipients: [(await generateAgeIdentity()).recipient] },
+    signing: { keyFile: './signing-key.pem', earlier: [randomBytes(32).toString('hex')] },
+    vault: { folder: './vault' },
+    secondVault: { folder: './second' },
+    retention: { keepLast: 12, daily: 7, weekly: 2 },
+    readBack: { perDay: '30 GB' },
+    restoreTests: { every: '7 days' },
+    restore: { people: 2 },
+    console: {
+      url: 'https://console.example.com',
+      oidc: { issuer: toUrl('issuer'), clientId: 'console', clientSecret: createSecret() },
+      viewers: ['staff'],
+    },
+    notify: {
+      emails: ['ops@example.com'],
+      pager: toUrl('pager'),
+      command: ['./notify'],
+      webhook: { url: toUrl('webhook') },
+      slack: { url: toUrl('slack') },
+      teams: { url: toUrl('teams') },
+      pagerDuty: { routingKey: createSecret() },
+      deadMansSwitch: { url: toUrl('switch') },
+    },
+    nodes: [
+      {
+        ...canton,
+        enabled: true,
+        every: '4 hours',
+        maxSpread: '2 hours',
+        maxSetAge: '20 days',
+        deployment: { compose: { dir: './compose' } },
+      },
+    ],
+  }),
+  withKeys({
+    aws: {
+      ...aws,
+      drills: { every: '30 days', open: true },
+      retained: {
+        bucket: 'earlier-vault',
+        accessLogs: 'earlier-logs',
+        keys: { vault: createKeyArn(), backups: createKeyArn(), signing: createKeyArn(), identities: createKeyArn() },
+        secrets: [toSecretArn('ledgerhold/acme/validator/identities')],
+        second: { key: createKeyArn('eu-west-1:222222222222'), accessLogs: 'earlier-second-logs' },
+      },
+    },
+    encryption: { kms: 'alias/own-key' },
+    secondVault: { s3: { ...s3, pathStyle: true, asOf: '2026-01-01T00:00:00Z' } },
+    nodes: [
+      {
+        ...splice,
+        participant: `PAR::validator::1220${'ab'.repeat(32)}`,
+        scan: toUrl('scan'),
+        identities: { url: toUrl('validator'), auth: createKeyLogin('validator') },
+      },
+    ],
+  }),
+  withKeys({
+    secondVault: { s3: { bucket: 'other-bucket', endpoint: toUrl('s3'), credentials } },
+    nodes: [
+      { ...splice, identities: { keptElsewhere: 'in the safe' } },
+      { ...users, auth: { ...createLogin('users'), clientSecret: createSecret() } },
+      { ...users, name: 'more-users', auth: createKeyLogin('more-users') },
+      {
+        ...multichain,
+        gate: { close: 'close-it', open: 'open-it' },
+        standby: peer,
+        replaces: { ...peer, rpc: 'https://old.example.com' },
+        peers: [peer],
+        lostBlock: 'cd'.repeat(32),
+        addresses: [`1${'A'.repeat(37)}`],
+      },
+    ],
+  }),
+  withNodes({
+    ...canton,
+    vpc,
+    fargate: { cpu: 1024, memory: 4096 },
+    rateLimit: '50 MB/s',
+    components: {
+      first: {
+        role: 'sequencer',
+        rds: 'first-db',
+        positions: { url, password: createSecret(), sslRootCert: './ca.pem' },
+        replication: { mode: 'none' },
+      },
+      app: { role: 'app', reads: 'participant', rds: 'app-db' },
+      participant: {
+        replication: { mode: 'synchronous', standby: { url: 'postgres://backup@standby.example.com/participant' } },
+        postgres: { url, superuser: createSecret(), volume: { claim: 'data-claim', namespace: 'ledger' } },
+      },
+    },
+  }),
+  withNodes(canton, {
+    ...canton,
+    name: 'two',
+    stackGroup: 'own-stack',
+    components: { participant: { rds: 'two-db' } },
+  }),
+  withNodes(
+    { ...canton, vpc },
+    {
+      ...canton,
+      name: 'two',
+      vpc: { ...vpc, stackGroup: 'own-stack' },
+      components: { participant: { rds: 'two-db' } },
+    },
+  ),
+  withNodes({
+    ...chain,
+    monitor: { ...chain.monitor, auth: { user: 'monitor-user', password: createSecret() } },
+    validators: [
+      { name: 'bank-a', rpc: toUrl('bank-a'), auth: { user: 'bank-user', password: createSecret() } },
+      { name: 'bank-b', rpc: toUrl('bank-b'), auth: { bearer: createSecret() } },
+    ],
+    agreement: 2,
+    confirmations: 6,
+    timesADay: 4,
+    blocksPerFile: 5000,
+    compression: 'gzip',
+    restore: { genesis, binary: '/opt/besu', args: ['--own-flag'] },
+  }),
+  withKeys({
+    aws: { ...aws, apiLogs: true },
+    nodes: [{ ...chain, monitor: { ...chain.monitor, auth: { bearer: createSecret() } } }],
+    members: [
+      { id: 'bank-a', account: '333333333333', enabled: true },
+      {
+        id: 'bank-b',
+        account: '444444444444',
+        bucket: 'bank-b-files',
+        region: 'eu-west-1',
+        endpoint: toUrl('member'),
+        credentials,
+      },
+      { id: 'bank-c', folder: './bank-c' },
+      { id: 'bank-d', gcs },
+      { id: 'bank-e', azure },
+    ],
+  }),
+];
+
+/** Keys that cannot work on AWS, whatever is inside them, each with a config that has it. */
+export const UNSUPPORTED: Readonly<Record<string, object>> = {
+  'vault.gcs': withKeys({ vault: { gcs } }),
+  'vault.azure': withKeys({ vault: { azure } }),
+  'secondVault.gcs': withKeys({ secondVault: { gcs } }),
+  'secondVault.azure': withKeys({ secondVault: { azure } }),
+  'nodes[].identities.auth.unsafe': withNodes({ ...splice, identities: { url: toUrl('validator'), auth: { unsafe } } }),
+  'nodes[].auth.unsafe': withNodes({ ...users, auth: { unsafe } }),
+  'nodes[].quiesce': withNodes({ ...canton, quiesce: commands }),
+  'nodes[].cometbft': withNodes({
+    ...splice,
+    protocol: 'splice-sv',
+    identities: { keptElsewhere: 'in the safe' },
+    cometbft: { claim: 'comet', namespace: 'sv' },
+  }),
+  'nodes[].walletPassphrase': withNodes({ ...multichain, walletPassphrase: createSecret() }),
+  'nodes[].walletFolder': withNodes({ ...multichain, walletFolder: '/wallet' }),
+  'nodes[].state': withNodes({ ...multichain, state: { folder: '/chain', ...commands } }),
+  'nodes[].folder': withNodes({ name: 'ln', protocol: 'lightning', folder: '/lightning' }),
+  'nodes[].components.tessera': withNodes({
+    ...chain,
+    client: 'quorum',
+    components: { tessera: { postgres: { url } } },
+  }),
+  ...Object.fromEntries(
+    Object.entries({
+      password: createSecret(),
+      database: { command: 'printenv DB' },
+      sslRootCert: './ca.pem',
+      via: 'env',
+      tools: '/opt/pg',
+      pgbackrest: { stanza: 'main', data: '/data', backup: true },
+    }).map(([name, value]) => [`nodes[].components.*.postgres.${name}`, withPostgres({ [name]: value })]),
+  ),
+};
