@@ -14,19 +14,24 @@ import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { createDemoParticipant } from '../../src/cli/demo/network/participant.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
+import { getCaptureSources } from '../../src/config/capture-sources.ts';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
+import type { Config } from '../../src/config/schema.ts';
 import { toInstant } from '../../src/core/names.ts';
 import { DumpOrder, ORDER_VARIABLE } from '../../src/core/sets/dump-task.ts';
+import { CaptureSource } from '../../src/core/snapshots/capture-sources.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
 import { CUSTOM_DUMP } from '../../src/io/postgres/dumps/dump.ts';
+import { ledgers } from '../../src/protocols/ledgers.ts';
 import { storeArtifact } from '../../src/vault/artifact.ts';
 import { createDecompressor } from '../../src/vault/compression.ts';
 import { getAttemptPrefix } from '../../src/vault/layout.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import { writeDumpResult } from '../../src/vault/sets/dump-records.ts';
+import { startLedgerApi } from '../fakes/canton/ledger-api.ts';
 import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
@@ -38,8 +43,10 @@ import { runCli } from '../support/cli/cli.ts';
 import { type Deployment, deploy } from '../support/deployment/deployment.ts';
 import { listDenials } from '../support/deployment/policies.ts';
 import { createDeletionHandlers } from '../support/drills/deletions.ts';
+import { serveTls } from '../support/loopback.ts';
 import { buildApiEvent } from '../support/members/api-event.ts';
 import { password, startOwner } from '../support/multichain.ts';
+import { buildSvIdentities } from '../support/sets/sv-identities.ts';
 
 // Every Lambda of a deployment with all features runs with its own bundle, environment and role. IAM's rules then judge
 // each request that it has made.
@@ -59,6 +66,7 @@ const COPY_AGE_MS = 2.1 * HOUR_MS;
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-policies-'));
 const stops: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];
 let deployment: Deployment;
+let config: Config;
 let identity: string;
 let vault: Vault;
 let second: Vault;
@@ -77,7 +85,12 @@ async function startNodes() {
   const validator = await startValidatorEndpoint({ participant, tls, accepts: oauth.accepts });
   const chain = await startFakeEthereumNode({ blocks: (await buildToyChain(buildBranch(40, 1))).blocks, head: 5 });
   const multichain = await startOwner(makeNetwork(5));
+  const svIdentities = JSON.stringify(buildSvIdentities());
+  const sv = await serveTls(tls, (_, response) => void response.end(svIdentities));
+  const ledgerApi = await startLedgerApi();
   stops.push(
+    () => sv[Symbol.asyncDispose](),
+    () => ledgerApi[Symbol.asyncDispose](),
     oauth.stop,
     validator.stop,
     () => chain[Symbol.asyncDispose](),
@@ -89,7 +102,7 @@ async function startNodes() {
     vpc: ${VPC}
     identities:
       url: ${validator.url}
-      auth: { tokenUrl: '${oauth.tokenUrl}', clientId: backup, clientSecret: { secretsManager: '${SECRET}' }, audience: validator }
+      auth: &login { tokenUrl: '${oauth.tokenUrl}', clientId: backup, clientSecret: { secretsManager: '${SECRET}' }, audience: validator }
     components: { validator-app: { rds: app }, participant: { rdsCluster: participant } }
   - name: dumped
     protocol: canton
@@ -102,6 +115,13 @@ async function startNodes() {
     rpc: ${multichain.origin}
     auth: { password: { secretsManager: '${SECRET}' } }
     vpc: ${VPC}
+  - name: sv
+    protocol: splice-sv
+    vpc: ${VPC}
+    identities: { url: '${sv.origin}/api/sv', auth: *login }
+    components:
+      { apps: { role: app, rds: sv }, participant: { rds: sv }, mediator: { rds: sv }, sequencer: { rds: sv } }
+  - { name: users, protocol: canton-users, vpc: ${VPC}, ledgerApi: '${ledgerApi.origin}', auth: *login }
   - name: consortium
     protocol: ethereum
     client: geth
@@ -158,7 +178,8 @@ secondVault: { s3: { bucket: second, prefix: acme, region: eu-west-1, account: '
 members: [{ id: bank-a, account: '${MEMBER}' }]
 nodes: ${nodes.yaml}`;
   const app = new App({ outdir: join(folder, 'out') });
-  createAllStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', yaml), parse(yaml));
+  config = parseConfigForCdkDeploy('ledgerhold.yaml', yaml);
+  createAllStacks(app, config, parse(yaml));
   const storage = app.node.findAll().find((each) => each instanceof Storage) as Storage;
   for (const level of GRANTS)
     grantOperator(new Role(storage, level, { assumedBy: new AccountRootPrincipal(), roleName: level }), storage, level);
@@ -166,6 +187,7 @@ nodes: ${nodes.yaml}`;
   const there = createRds(SECOND, 'eu-west-1', COPY_AGE_MS);
   there.state.elsewhere.push(here.state);
   here.addInstance('app');
+  here.addInstance('sv');
   here.addCluster('participant');
   deployment = await deploy(app, {
     rds: [here, there],
@@ -216,6 +238,16 @@ test('every deployed Lambda runs to completion under its own IAM policy', () => 
   ]);
 });
 
+test('the IAM policy test scenario has a node of every ledger and every kind of source that AWS can back up', () => {
+  const protocols = config.nodes.map(({ protocol }): string => protocol);
+  // config-keys.slow.test.ts shows that these two are refused on AWS.
+  expect(ledgers.map(({ name }) => name).filter((name) => !protocols.includes(name))).toEqual(['tessera', 'lightning']);
+  const used = Object.values(getCaptureSources(config)).flatMap(Object.values).flatMap(Object.keys);
+  const kinds = CaptureSource.options.flatMap(({ shape }) => Object.keys(shape));
+  // Nothing is captured from these two.
+  expect(kinds.filter((kind) => !used.includes(kind))).toEqual(['keptIdentities', 'elsewhere']);
+});
+
 test('the IAM policy test scenario covers uploads to members, restores, off-site copies and deletions', () => {
   const { resources, aws } = deployment;
   const getRole = (name: string) =>
@@ -247,13 +279,13 @@ test('no AWS request of the deployed app is denied by its own policies', async (
 test('the deployed monitoring Lambda measures every node, and the age of each verified backup', () => {
   const lines = deployment.state.log.split('\n').filter((line) => line.includes('"RpoAge":'));
   const nodes = new Set(lines.map((line) => JSON.parse(line).node));
-  expect([...nodes].sort()).toEqual(['consortium', 'master', 'validator']);
+  expect([...nodes].sort()).toEqual(['consortium', 'master', 'sv', 'users', 'validator']);
   expect(deployment.state.log).not.toMatch(/"NodesUnreadable":[1-9]/);
 });
 
 test('the age key decrypts the off-site copies of node keys without KMS', async () => {
   const sealed = (await Array.fromAsync(second.list('sets/'))).filter(({ key }) => key.endsWith('.gz.sealed'));
-  expect([...new Set(sealed.map(({ key }) => key.split('/')[1]))]).toEqual(['master', 'validator']);
+  expect([...new Set(sealed.map(({ key }) => key.split('/')[1]))]).toEqual(['master', 'sv', 'users', 'validator']);
   const gunzip = createDecompressor('gzip', (cause) => new Error('not gzip', { cause }));
   for (const { key } of sealed)
     expect(String(await collect(gunzip(createAgeDecryption(identity)(second.read(key)))))).toMatch(/^\{/);

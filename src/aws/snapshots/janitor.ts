@@ -3,6 +3,8 @@ import {
   type DBSnapshot,
   DeleteDBClusterSnapshotCommand,
   DeleteDBSnapshotCommand,
+  DescribeDBClusterSnapshotsCommand,
+  DescribeDBSnapshotsCommand,
   paginateDescribeDBClusterSnapshots,
   paginateDescribeDBSnapshots,
   type RDSClient,
@@ -47,10 +49,20 @@ export function createSnapshotJanitor(client: RDSClient, network: string): Snaps
       if (!name.startsWith(getSnapshotPrefix(network))) {
         throw new SnapshotsUnavailable(`${name} is not a snapshot of ${network}`, 'This is a bug: report it.');
       }
-      return deleteSnapshot(client, kind, name);
+      return (await isGone(client, kind, name)) ? 'gone' : deleteSnapshot(client, kind, name);
     },
   };
 }
+
+/** The right to delete depends on a tag, which a deleted snapshot lacks: IAM would deny deleting it again. */
+const isGone = (client: RDSClient, kind: SnapshotKind, id: string): Promise<boolean> =>
+  (kind === 'instance'
+    ? client.send(new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id }))
+    : client.send(new DescribeDBClusterSnapshotsCommand({ DBClusterSnapshotIdentifier: id }))
+  ).then(
+    () => false,
+    (error: unknown) => NOT_FOUND_CODES.includes(getErrorNameWithoutFaultSuffix(error)),
+  );
 
 interface ManualSnapshot {
   readonly kind: SnapshotKind;
