@@ -61,7 +61,7 @@ const BAD: readonly (readonly [what: string, from: string | RegExp, to: string, 
     /:7:\d+/,
     /daily|itself|number/,
   ],
-  ['an alias of nothing', 'timeZone: UTC', 'timeZone: *nowhere', /:7:11/, /nowhere/],
+  ['a YAML alias without an anchor', 'timeZone: UTC', 'timeZone: *nowhere', /:7:11/, /no anchor/],
   [
     'a participant’s id that is none',
     'protocol: splice',
