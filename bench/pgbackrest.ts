@@ -111,7 +111,8 @@ async function measureBackups(server: ThrowawayPostgres, cwd: string, gigabytes:
 }
 
 const readNewestBackupBytes = (): number =>
-  JSON.parse(execute('pgbackrest', '--stanza=b', '--output=json', 'info'))[0].backup.at(-1).info.repository.delta;
+  JSON.parse(execute('env', ...VIA, 'pgbackrest', '--stanza=b', '--output=json', 'info'))[0].backup.at(-1).info
+    .repository.delta;
 
 async function measureStep(name: string, work: () => unknown): Promise<number> {
   const before = readChildCpuSeconds();
