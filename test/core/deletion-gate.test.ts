@@ -56,7 +56,7 @@ test('a damaged backup may be deleted only if a newer one is intact and no other
   expect(listRefused([damaged, ...elsewhere, {}, damaged])).toEqual([2, 3, 4, 5]);
 });
 
-test('nothing is deleted while the newest verification record is unreadable', () => {
+test('no backup is deleted while the file that says which ones passed verification is unreadable', () => {
   const evidence = { ...NO_EVIDENCE, unreadable: 'evidence/a/1.json' };
   expect(listDeletionRefusals({ network: 'net', store, backups: toBackups([{}, {}]), evidence }).size).toBe(2);
 });

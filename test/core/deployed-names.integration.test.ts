@@ -57,7 +57,7 @@ const haveNamesOfTheirOwn = (...things: fc.Arbitrary<Called>[]) =>
 const pair = fc.tuple(network, node);
 
 describe('deployed names never collide', () => {
-  test('stack names of groups, chains and second vaults are distinct', () => {
+  test('CloudFormation stacks for groups of nodes, chains and off-site vaults never share a name', () => {
     haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getStackName(of, { group: n })),
       called('chain', pair, ([of, chain]) => getStackName(of, { chain })),
@@ -65,14 +65,14 @@ describe('deployed names never collide', () => {
     );
   });
 
-  test('state machine names of groups and chains are distinct', () => {
+  test('state machines for groups of nodes and for chains never share a name', () => {
     haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getBackupMachineName(of, n)),
       called('chain', pair, ([of, chain]) => getChainMachineName(of, chain)),
     );
   });
 
-  test('alarm names of networks, groups, chains, nodes and components are distinct', () => {
+  test('alarms for groups of nodes, single nodes and their databases never share a name', () => {
     const alarm = fc.constantFrom('RUN_FAILED', 'PAGE');
     const suffix = fc.constantFrom([], ['1']);
     haveNamesOfTheirOwn(

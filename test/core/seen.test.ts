@@ -62,7 +62,7 @@ describe('a member’s repeated verification', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('verify accepts a state file that a later run saved, unless their backup histories conflict', () => {
+  test('verify accepts that a later verify run saw more backups, unless their manifests conflict', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
@@ -79,7 +79,7 @@ describe('the state that a verification saves', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('verify’s saved state has each chain’s newest manifests, and is invalid with a gap or a duplicate', () => {
+  test('verify remembers each chain’s newest manifests between runs, and rejects gaps or duplicates', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;
@@ -113,7 +113,7 @@ describe('comparing two members’ saved states', () => {
     }
   });
 
-  test('comparing two consortium members’ backups is inconclusive if their saved ranges do not overlap', () => {
+  test('comparing two consortium members’ backups is inconclusive if one is too far behind', () => {
     const far = trail(seals(300, { from: 201 }));
     const doubt = [{ level: 'unknown', code: 'COMPARISON_OUT_OF_REACH' }];
     expect(compare([far], [trail(seals(200))])).toMatchObject(doubt);

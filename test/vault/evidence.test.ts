@@ -55,7 +55,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).damage).toHaveLength(3);
   });
 
-  test('no verification record is written if nothing has changed', async () => {
+  test('finding the same damage in a backup again writes nothing new to the vault', async () => {
     const { record } = await createRecords();
     await record(1, [damaged(1)]);
     expect(await record(2, [damaged(1), { kind: 'task', task: 'retention' }])).toBeUndefined();
@@ -106,7 +106,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).restores).toHaveLength(100);
   });
 
-  test('a stray verification result with the highest sequence number is reported as blocking new ones', async () => {
+  test('saving verification results fails with a named error if a stray file has the last sequence number', async () => {
     const { record, vault } = await createRecords();
     await vault.putOnce(getEvidenceKey('node', MAX_SEQ), Buffer.of(1));
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });

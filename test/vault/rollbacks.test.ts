@@ -61,7 +61,7 @@ describe('a ledger position that goes backwards', () => {
     [4, 2, []],
     [3, 2, [1]],
     [2, 50, [1]],
-  ])('a change from migration 3 to %i at offset %i protects the backups %j', async (migration, end, kept) => {
+  ])('going from Splice migration id 3 to %i at offset %i protects the backups %j', async (migration, end, kept) => {
     const node = createNode();
     const inMigration = (id: number, offset: number) => {
       const { app, ledger } = at(offset);

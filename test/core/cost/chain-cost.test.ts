@@ -16,7 +16,7 @@ const linesOf = (chains: readonly ChainLoad[], secondRegion = false) =>
     prices,
   );
 
-test('a chain backup runs one workflow step per file, and exits early if nothing is due', () => {
+test('a chain backup runs one workflow step per exported block range, and exits early if none is due', () => {
   const calls = (isDue: boolean, files: number) =>
     listChainRunStates(definition, isDue, files).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
   const [claim, agree, plan, seal] = ['claimChainSlot', 'agreeEnd', 'planRanges', 'sealChain'].map((n) => `\${${n}}`);
@@ -25,7 +25,7 @@ test('a chain backup runs one workflow step per file, and exits early if nothing
   expect(calls(false, 2)).toEqual([claim]);
 });
 
-test('a month’s chain cost includes the runs, the hourly check and the whole history', () => {
+test('a chain’s monthly cost includes its backups, the hourly schedule poll and storing all its blocks', () => {
   const [runs, stored] = linesOf([chain]);
   // 120 runs of 9 states with 6 calls, and 600 looks of 3 states with one.
   expect(runs?.how).toContain('2,880 transitions and 1,320 calls of 120 runs');

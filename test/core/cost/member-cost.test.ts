@@ -79,7 +79,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
     [3, 3, 1],
     [1, 1, 10],
   ])(
-    'S3 request estimates are within two of a real upload: %i manifests of %i files, %i before',
+    'an upload’s S3 requests are estimated within two: %i backups of %i files, %i earlier backups',
     async (manifests, files, before) => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);
@@ -94,7 +94,7 @@ describe('the request counts of a delivery’s cost estimate', () => {
     },
   );
 
-  test('the cost estimate matches a real upload to a consortium member that takes no chain files', async () => {
+  test('the cost estimate matches a real upload to a consortium member that opts out of block files', async () => {
     const { turn } = await counted(3, 5, 1, false);
     const expected = countDeliveryVaultRequests({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
     expect(Math.abs(turn.reads - expected.reads)).toBeLessThanOrEqual(2);

@@ -60,7 +60,7 @@ describe('choosing a backup automatically', () => {
     expect(choose([set(1, 30)])).toMatchObject({ ok: true });
   });
 
-  test('a restore accepts a risky backup only if the user names that backup', () => {
+  test('a restore uses a backup of unknown consistency only if the user asks for it by name', () => {
     expect(choose([set(1, 1, { verdict: 'unknown' })], { accept: ['unproven'] })).toMatchObject({ ok: false });
   });
 

@@ -104,7 +104,7 @@ describe('when no consistent choice exists', () => {
     expect(reasons(decided, 'theirs/participant')).toEqual(['it is 9.000000 s ahead of sync/sequencer of sync/2']);
   });
 
-  test('a restore plan lists an upstream node without a usable backup for repair, and spares its readers', () => {
+  test('a restore plan lists a sequencer with no usable backup for repair, and leaves its participant alone', () => {
     const { states, ...sequencer } = part('sync/sequencer', sequencerSets);
     const damaged = { ...sequencer, states: states.map((each) => ({ ...each, against: 'it is damaged' })) };
     const decided = choose([damaged, part('bank/participant', participantSets, { 'sequenced-ts': 29 })]);

@@ -98,7 +98,7 @@ describe('restore commands for Kubernetes', () => {
   });
 });
 
-test('an unknown deployment is described in text that is safe to paste into a shell', () => {
+test('if it is unknown how a node is run, its stop and start instructions are shell comments', () => {
   const { kind, stop, start } = buildStopAndStartCommands(undefined);
   expect(kind).toBe('other');
   for (const { run } of [...stop, ...start]) expect(run).toMatch(/^# /);

@@ -50,7 +50,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
   });
 
   test.each(['between', 'lost'])(
-    'after a sequencer’s rollback, restoring a participant from “%s” does not validate its snapshots',
+    'restoring a participant past its sequencer’s rollback point leaves its snapshots in doubt: %s',
     (set) => {
       expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
         after: 'unconfirmed',
@@ -113,7 +113,7 @@ describe('a sequencer that has pruned events before 200', () => {
     });
   });
 
-  test('an older backup is usable if a second, surviving sequencer still has its events', () => {
+  test('a backup from before one sequencer’s pruning is usable if another still has the events', () => {
     const [link] = buildReaderSourceLinks(
       [participant(dumps), pruned, sequencer([now], { id: 'other/sequencer', node: 'other' })],
       canton.laws,

@@ -13,7 +13,7 @@ test.each([
   ['bank/participant', ['bank/app', 'bank/participant', 'sync/sequencer']],
   ['sync/mediator', ['sync/mediator', 'sync/sequencer']],
   ['sync/sequencer', ['sync/mediator', 'bank/app', 'shop/participant', 'bank/participant', 'sync/sequencer']],
-])('after the loss of %s, the affected components are listed, readers before their sources', (lost, expected) => {
+])('losing %s lists the affected databases, each before the one that it reads from', (lost, expected) => {
   const found = listAffectedPartsReadersFirst(parts, canton.laws, new Set([lost]));
   expect(found.toSorted()).toEqual(expected.toSorted());
   for (const [reader, source] of [

@@ -76,7 +76,7 @@ describe('leftovers of another restore of the same backup', () => {
       { 'db_n-1': 'my notes' },
       { next: 'restore', beside: 'free', names: { ...names, beside: 'db_n-1.2' } },
     ],
-  ])('a leftover database does not block a restore if it %s', (_, comments, state) => {
+  ])('a database with a name that a restore needs does not block the restore if it %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 
@@ -88,7 +88,7 @@ describe('leftovers of another restore of the same backup', () => {
 
 describe('restore markers written by an older version, without a plan id', () => {
   const old = (state: RestoreMark['state'], more = {}) => mark(state, more);
-  test('a new restore does not claim databases that an earlier restore marked without a plan id', () => {
+  test('a new restore does not mistake databases left by an older release’s restore for its own', () => {
     const comments = { db: old('in-place'), 'db_before_n-1': null };
     expect(stateOf(comments, unnamed)).toMatchObject({ next: 'nothing', old: true, names });
     expect(stateOf(comments)).toMatchObject({ next: 'restore', names: { keptAs: 'db_before_n-1.2' } });
@@ -105,7 +105,7 @@ test('a temporary database name with a number suffix still fits PostgreSQL’s l
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 
-test('a database comment that only resembles a restore marker is ignored', () => {
+test('a database comment that only resembles the one a restore writes is ignored', () => {
   for (const comment of ['{', '{}', mark('checked', { at: 'yesterday' }), null])
     expect(parseRestoreMark(comment)).toBeUndefined();
 });

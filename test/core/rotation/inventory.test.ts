@@ -14,7 +14,7 @@ const store = (inventory: Inventory) =>
     'bank',
   );
 
-test('each key or package added since the backup is listed once', () => {
+test('each key or Daml package that a node got since its backup is listed once', () => {
   const saved = { keys: ['a'], packages: ['p'], keySerial: 1 };
   const newer = { keys: ['a', 'b'], packages: ['p', 'q=bonds-1.0', 'r'], keySerial: 3 };
   expect(describeChanges(findChanges(saved, newer, { keys: ['b', 'c'], keySerial: 2 }))).toEqual([

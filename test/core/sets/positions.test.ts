@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('the consistency check passes if each upstream database is covered by at least one rule', () => {
+  test('the consistency check passes if each upstream database is compared with at least one reader', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -163,7 +163,7 @@ describe('properties, for any positions', () => {
     );
   });
 
-  test('making one ledger position unknown never turns a result into verified', () => {
+  test('the consistency check never passes if any one ledger position is unknown', () => {
     fc.assert(
       fc.property(readings, fc.nat(5), (given, i) => {
         fc.pre(i < given.length);
@@ -225,16 +225,16 @@ describe('components that name their source', () => {
     });
   };
 
-  test('a database that names its upstream is compared only with it, and an unused upstream is fine', () => {
+  test('a database’s ledger position is compared only with the database it is configured to read from', () => {
     expect(among('source-1')).toMatchObject({ status: 'proven', comparisons: [{ upper: { component: 'source-1' } }] });
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('a database that names no upstream is compared with every possible one', () => {
+  test('if the config omits what a database reads from, its position is compared with every candidate', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('the consistency check is inconclusive if a database’s named upstream could not be read', () => {
+  test('consistency is unknown if a database reads from one whose ledger position is unreadable', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

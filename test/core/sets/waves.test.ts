@@ -28,7 +28,7 @@ describe('ordering components into stages', () => {
     expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
-  test('databases keep their backup order even if the node lacks the one between them', () => {
+  test('an app is backed up before a sequencer even if the node has no participant between them', () => {
     const plan = sortIntoWaves(
       components('sequencer', 'app'),
       ordering(['app', 'participant'], ['participant', 'sequencer']),
@@ -59,14 +59,14 @@ describe('ordering components into stages', () => {
     expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
 
-  test('an unknown database role in the config is reported, with the closest known one', () => {
+  test('an unknown kind of database in the config, such as “particpant”, gets a spelling suggestion', () => {
     const misspelt = () => sortIntoWaves([placed('particpant')], ordering());
     expect(misspelt).toThrow(UnknownComponent);
     expect(misspelt).toThrow(expect.objectContaining({ remedy: 'Did you mean "participant"?' }));
     expect(() => sortIntoWaves([], ordering(['app', 'wallet']))).toThrow('the order names the role "wallet"');
   });
 
-  test('JavaScript’s built-in object properties are not mistaken for database roles', () => {
+  test('a JavaScript built-in such as “constructor” is not accepted as a kind of database', () => {
     expect(() => sortIntoWaves([placed('constructor')], ordering())).toThrow(UnknownComponent);
   });
 });

@@ -61,7 +61,7 @@ test('a backup that is copied after midnight counts for its own day, and only on
   expect(listKept(copies, { daily: 2 })).toEqual(['a2', 'a4']);
 });
 
-test('retention keeps a pinned backup, and a snapshot copy that is not yet recorded', () => {
+test('off-site retention keeps a backup protected from deletion, and a snapshot that was just copied', () => {
   const pinned = [copy(1, 'a', 4, { isPinned: true }), copy(1, 'b')];
   const late = copy(3, 'a', 12, { copiedAt: atHour(99) });
   const copies = [...pinned, copy(2, 'a'), late, copy(4, 'a'), copy(4, 'b')];

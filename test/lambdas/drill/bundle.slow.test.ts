@@ -14,7 +14,7 @@ const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-drill-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describeWithPostgres('the bundle that reads restored databases', () => {
-  test('the bundle that reads restored databases connects to PostgreSQL, and logs no password', async () => {
+  test('the restore test’s bundled Lambda connects to PostgreSQL, and logs no password', async () => {
     const file = pathToFileURL(join(ensureStepBundleFolder('drill-read', folder), 'index.mjs')).href;
     const server = await startThrowawayPostgres();
     try {

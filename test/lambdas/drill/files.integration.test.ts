@@ -129,7 +129,7 @@ describe('a restore test on AWS that may decrypt', () => {
 });
 
 describe('a restore test on AWS that may not decrypt', () => {
-  test('a restore test that may not decrypt passes, and lists what it has not decrypted', async () => {
+  test('a restore test with decryption turned off passes, and lists what it has not decrypted', async () => {
     const fixture = await createFixtureWith({ opens: false });
     await fixture.drill();
     const record = await fixture.newest();
@@ -139,7 +139,7 @@ describe('a restore test on AWS that may not decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome: 'unknown', text });
   });
 
-  test('a restore test that may not decrypt still fails if the stored bytes differ from the manifest', async () => {
+  test('a restore test with decryption turned off still fails if a file differs from the manifest', async () => {
     const fixture = await createFixtureWith({ opens: false });
     const { key, bytes } = await fileOf(fixture, 'identities');
     replace(fixture, key, bytes.subarray(0, -5));
@@ -147,7 +147,7 @@ describe('a restore test on AWS that may not decrypt', () => {
     expect(await fixture.newest()).toMatchObject({ outcome: 'failed' });
   });
 
-  test('a restore test that may not decrypt has nothing to do for a backup without snapshots', async () => {
+  test('a restore test with decryption turned off skips a backup without snapshots', async () => {
     const fixture = await createFixtureWith({ opens: false, dumps: true });
     await fixture.drill();
     expect(await fixture.newest()).toBeUndefined();

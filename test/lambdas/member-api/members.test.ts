@@ -302,7 +302,7 @@ describe('a request to the members’ API', () => {
     }
   });
 
-  test('an IAM principal’s name is truncated to fit the member registry', async () => {
+  test('the ARN of whoever registers a consortium member’s bucket is stored truncated to 300 characters', async () => {
     const fixture = createApiFixture();
     const arn = `arn:aws:iam::222222222222:user/${'p'.repeat(500)}/ann`;
     expect((await fixture.call({ ...BANK_A, arn }, 'PUT', put, BUCKET)).status).toBe(200);

@@ -182,7 +182,7 @@ describe('the second account’s own check', () => {
       { vault: fixture.second, copies: createCopyStore(fixture.there.client(), 'toy-net'), clock: fixture },
     );
 
-  test('the off-site account’s check passes while backups arrive, and names a node whose backups stop', async () => {
+  test('off-site monitoring passes while backups arrive, and names a node whose backups stop', async () => {
     await liveDays('manual');
     await expect(watch()).resolves.toEqual({});
     await expect(watch('never-copied')).rejects.toThrow('no recent backup of never-copied');
@@ -190,13 +190,13 @@ describe('the second account’s own check', () => {
     await expect(watch()).rejects.toMatchObject({ name: 'CopiesStopped', message: expect.stringContaining('toy-1') });
   });
 
-  test('the off-site account’s check fails once a snapshot’s copy is deleted', async () => {
+  test('off-site monitoring fails once the copy of an RDS snapshot is deleted', async () => {
     await liveDays('manual');
     fixture.there.state.clusterSnapshots.clear();
     await expect(watch()).rejects.toThrow('toy-1');
   });
 
-  test('the off-site account’s check fails if a backup’s files arrive without its snapshots', async () => {
+  test('off-site monitoring fails if a backup’s files arrive without its RDS snapshots', async () => {
     await liveDays('manual');
     fixture.pass(2 * DAY);
     await takeBackup();
@@ -207,7 +207,7 @@ describe('the second account’s own check', () => {
   });
 });
 
-test('after a second vault becomes the first, retention keeps the backups whose snapshots were copied there', async () => {
+test('after failover to the off-site vault, retention keeps backups whose snapshots were copied there', async () => {
   await liveDays('manual', 'manual', 'manual');
   await expireInFirstVault(1);
   await copyAll();

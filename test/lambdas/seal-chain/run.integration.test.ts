@@ -25,7 +25,7 @@ async function silentServer() {
   };
 }
 
-test('a chain’s backup finishes even if Step Functions never answers the request to start deliveries', async () => {
+test('a chain backup finishes even if Step Functions hangs on starting uploads to consortium members', async () => {
   await using server = await silentServer();
   const it = await createHistoryFixture(3);
   const failure = jest.fn();

@@ -234,7 +234,7 @@ describe('one watchdog run', () => {
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 
-  test('the monitoring Lambda waits 15 minutes after a backup to report an outdated secret', async () => {
+  test('the monitoring Lambda reports stale node identities in Secrets Manager 15 minutes after a backup', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
     const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));

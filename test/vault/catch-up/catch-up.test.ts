@@ -119,7 +119,7 @@ describe('catching up a vault that was rolled back', () => {
   );
 
   test.each([false, true])(
-    '`catch-up` keeps backups protected while restores use them (also protected off-site: %s)',
+    'resyncing from the off-site vault keeps backups that a restore is using (deletion holds off-site: %s)',
     async (hasHolds) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, [4, 5, 6]);
@@ -139,7 +139,7 @@ describe('catching up a vault that was rolled back', () => {
     },
   );
 
-  test('`catch-up` sets a local backup aside if the off-site vault has one for the same time', async () => {
+  test('resyncing from the off-site vault sets a local backup aside if both have one for the same time', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [3.5, 4]);
     const { fork, own } = await catchUp(vault, second);
@@ -151,7 +151,7 @@ describe('catching up a vault that was rolled back', () => {
     await expectBothSound(vault, second);
   });
 
-  test('`catch-up` works after backups have expired in both vaults', async () => {
+  test('resyncing from the off-site vault works after backups have expired in both vaults', async () => {
     const { vault, second } = await createOlderVault();
     await keepLast(second, 1);
     await backUp(vault, [4, 5, 6]);
@@ -167,7 +167,7 @@ describe('catching up a vault that was rolled back', () => {
     ['follows the copy’s', [4], 2, 'toy-1/4'],
     ['has expired', [4, 5], 1, undefined],
     ['stays in the fork', [3.5], 2, undefined],
-  ])('`catch-up` keeps the restore history of a local backup that %s', async (_, own, kept, set) => {
+  ])('resyncing from the off-site vault keeps the restore log of a local backup that %s', async (_, own, kept, set) => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, own);
     const at = toInstant(day(6));
@@ -207,7 +207,7 @@ describe('catching up a vault that was rolled back', () => {
     }
 
     test.each([false, true])(
-      'a lost backup’s leftover files in the off-site vault are replaced (expired: %s)',
+      'half-copied off-site files of a backup that the main vault lost are replaced (expired: %s)',
       async (isExpired) => {
         const { vault, second } = await createInterruptedCopy({ isExpired });
         await copyMissingVaultObjects(vault, second, { janitor: second });
@@ -216,7 +216,7 @@ describe('catching up a vault that was rolled back', () => {
       },
     );
 
-    test('a lost backup’s leftover files in the off-site vault are reported if they cannot be deleted', async () => {
+    test('half-copied off-site files of a backup that the main vault lost are reported if undeletable', async () => {
       const { vault, second } = await createInterruptedCopy();
       await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'CopyDamaged' });
     });
@@ -243,7 +243,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 2 }]);
   });
 
-  test('`catch-up` can be resumed after an interruption at any write', async () => {
+  test('resyncing from the off-site vault can be resumed after an interruption at any write', async () => {
     const { vault: forked, second } = await createOlderVault();
     await backUp(forked, [3.5, 4]);
     for (let allowed = 0, isDone = false; !isDone; allowed += 3) {
@@ -260,7 +260,7 @@ describe('catching up a vault that was rolled back', () => {
     }
   });
 
-  test('retention refuses to run until an interrupted `catch-up` has finished', async () => {
+  test('retention refuses to run until an interrupted resync from the off-site vault has finished', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const planned = await plan(vault, second);
@@ -270,7 +270,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('`catch-up` refuses to sync from a vault whose history it has already abandoned', async () => {
+  test('a vault refuses to resync from a copy of itself whose backups an earlier resync set aside', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);
@@ -278,13 +278,13 @@ describe('catching up a vault that was rolled back', () => {
     await expect(plan(vault, onOldBranch)).rejects.toMatchObject({ name: 'CopyOnOldBranch' });
   });
 
-  test('`catch-up` copies nothing that an unknown key has signed', async () => {
+  test('resyncing from the off-site vault copies nothing that an unknown key has signed', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(second, [4], healthy, generateKeys());
     await expect(plan(vault, second)).rejects.toThrow('an unknown key');
   });
 
-  test('`catch-up` detects a tampered off-site file before it changes anything', async () => {
+  test('resyncing from the off-site vault detects a tampered file there before it changes anything', async () => {
     const { vault, second } = await createOlderVault();
     const key = [...second.objects.keys()].findLast((each) => each.endsWith('.bin')) ?? '';
     second.objects.set(key, Buffer.alloc(second.objects.get(key)?.length ?? 0));
@@ -293,7 +293,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('`catch-up` adopts the off-site chain backups, and sets aside blocks that exist only locally', async () => {
+  test('resyncing from the off-site vault adopts its chain backups, and sets aside local-only blocks', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

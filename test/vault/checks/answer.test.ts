@@ -105,7 +105,7 @@ describe('whether a node can be restored', () => {
   });
 });
 
-test('verify detects tampered dump metadata that only the manifest lists', async () => {
+test('verify detects an edit to the metadata file that is written when a dump ends', async () => {
   const vault = await createVault(0);
   for (const [key, bytes] of [...vault.objects].filter(([each]) => each.endsWith('.end.json'))) {
     vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('"notes":{}', '"notes":{"a":"b"}')));

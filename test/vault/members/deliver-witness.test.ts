@@ -133,7 +133,7 @@ describe('a member that takes no chain files', () => {
     expect([lacks('bank-a'), putsOf('bank-a'), await listed('bank-a')]).toEqual([[], shared(), shared()]);
   });
 
-  test('backfilling a consortium member’s old block files keeps the progress on its newest backup', async () => {
+  test('a consortium member that opts in to block files during a half-sent backup gets each file once', async () => {
     const { history, join, run, putsOf, take, shared, listed, cursor } = witnessFixture();
     for (let n = 0; n < 6; n++) await history.seal(...bodies(`${n}`, 2));
     await join('bank-a', { chainFiles: false });

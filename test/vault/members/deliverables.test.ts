@@ -121,7 +121,7 @@ describe('the manifests after a cursor', () => {
     expect(String(error)).toMatch(/00000006|slot-6/);
   });
 
-  test('prefetching manifests stops and reports damage at one from another backup history', async () => {
+  test('reading manifests for upload stops and reports damage at one that came from another vault', async () => {
     const { units, memory } = await chainOf(8);
     const other = await chainOf(0);
     const history = new ToyHistory(other.memory);

@@ -220,7 +220,7 @@ describe('two deliveries at once', () => {
   });
 });
 
-test('a stalled chain’s files are not uploaded again while another chain’s upload advances', async () => {
+test('while one chain’s upload is stuck on a missing file, retries do not resend its other files', async () => {
   const { vault, history, second, join, run, storeOf, held } = createDeliveryFixture();
   await join('bank-a');
   const puts: string[] = [];

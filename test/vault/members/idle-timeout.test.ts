@@ -181,7 +181,7 @@ describe('a destination with an idle timeout', () => {
     ['read', (of) => of.read?.('a', never)],
     ['put', (of) => of.put(item, async function* () {}, never)],
   ] as [string, (of: ReturnType<typeof withIdleTimeout>) => Promise<unknown>][])(
-    '%s times out with MemberUnavailable, even if the call fails later',
+    'a hung `%s` call to a consortium member’s bucket times out, even if the call fails later',
     async (_, ask) => {
       const { time, destination, store, stuck } = made();
       store.fault = 'stuck';

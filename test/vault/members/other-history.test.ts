@@ -99,7 +99,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('uploads to a re-registered bucket continue if the first release had already written to it', async () => {
+  test('uploads continue to a re-registered bucket that an older Ledgerhold release wrote to', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
@@ -111,7 +111,7 @@ describe('a destination that another vault has filled', () => {
     expect(held('bank-a')).toEqual(shared());
   });
 
-  test('`verify` reports a member’s bucket in which the first release may have mixed two vaults’ backups', async () => {
+  test('verify notes a member’s bucket in which an older release may have mixed two vaults’ backups', async () => {
     const { history, join, run, storeOf, vault } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');

@@ -86,7 +86,7 @@ describe('the lease on a scheduled run', () => {
     expect(await setsIn(vault)).toMatchObject([{ slot: SLOT, fence: 2 }]);
   });
 
-  test('a finished backup is not repeated even after its lock files are deleted', async () => {
+  test('a finished backup is not repeated even if the lock against concurrent runs is deleted', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, 'before');
     await runToyBackup({ vault, keys }, SLOT);
@@ -94,7 +94,7 @@ describe('the lease on a scheduled run', () => {
     expect(await runToyBackup({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/2' });
   });
 
-  test('after lock files are deleted, a new backup attempt still gets a higher fencing token', async () => {
+  test('a retried backup gets a higher fencing token even if the first attempt’s lock was deleted', async () => {
     const vault = new MemoryVault();
     const first = createToySteps({ vault, keys }, buildToyRun(SLOT));
     await first.claim('first');
@@ -107,7 +107,7 @@ describe('the lease on a scheduled run', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('a backup’s lock file is rejected if it was copied from another run, or replayed', async () => {
+  test('the lock against concurrent backups is rejected if overwritten with an older one or another run’s', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     await runToyBackup({ vault, keys }, 'other');

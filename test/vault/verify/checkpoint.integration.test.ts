@@ -68,7 +68,7 @@ async function changed(change: (objects: Objects) => unknown): Promise<TimedVaul
 }
 
 describe('verifying from a checkpoint', () => {
-  test('verifying from a checkpoint gives the same result, and reads only what is new', async () => {
+  test('an incremental verify gives the same result as a full one, and reads only what is new', async () => {
     const read = new Set<string>();
     const watched = TimedVault.of(vault);
     const get = watched.read.bind(watched);
@@ -89,7 +89,7 @@ describe('verifying from a checkpoint', () => {
     expect([...old, ...now].filter((key) => read.has(key))).toEqual(now);
   });
 
-  test('verifying from a checkpoint finds anything missing or changed, just as without one', async () => {
+  test('an incremental verify finds missing or changed files, just as a full one does', async () => {
     const kinds = Map.groupBy(vault.objects.keys(), (key) => key.replaceAll(/[0-9a-f]{64}|\d+|bank-./g, '#'));
     expect(kinds.size).toBeGreaterThan(10);
     for (const [first = '', ...more] of kinds.values()) {
@@ -135,7 +135,7 @@ describe('verifying from a checkpoint', () => {
     ['a proof that goes back', proof(() => ({ day: 1 }))],
     ['a proof of more receipts than there are', proof(() => ({ receipts: 99 }))],
     ['a proof of a damaged copy', proof(() => ({ fault: { name: 'TAMPERED', key: 'chain/x' } }))],
-  ])('a forgery made after the checkpoint is still found: %s', async (_, tell) => {
+  ])('an incremental verify finds a forgery made since its last run: %s', async (_, tell) => {
     const other = await changed(tell);
     const report = await since(other);
     const full = await verifyVault(options(other));
@@ -144,7 +144,7 @@ describe('verifying from a checkpoint', () => {
   });
 });
 
-test('verifying from a checkpoint checks the deletion record of a backup that has expired since', async () => {
+test('an incremental verify checks the recorded deletion of a backup that expired since its last run', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(fixture, slot);
   const own = createMemoryCheckpoints();
@@ -181,14 +181,14 @@ describe('everything is read again', () => {
     return (await verifyVaultUsingCheckpoints(options(vault, key), own, BOUNDS)).checkpoint === undefined;
   };
 
-  test('verify ignores a checkpoint that is 7 days old, or from another version', async () => {
+  test('an incremental verify starts over if its saved progress is 7 days old, or from another version', async () => {
     expect(await isRead({})).toBe(false);
     expect(await isRead({ clock: { now: () => new Date('2026-11-08T23:59:59Z') } })).toBe(false);
     expect(await isRead({ clock: { now: () => new Date('2026-11-09T00:00:00Z') } })).toBe(true);
     expect(await isRead({ version: '1.0.1' })).toBe(true);
   });
 
-  test('verify ignores a checkpoint whose signers are no longer trusted', async () => {
+  test('an incremental verify starts over if the signing keys it relied on are no longer trusted', async () => {
     expect(await isRead({}, await createToySigner().publicKeyPem())).toBe(true);
   });
 });

@@ -322,7 +322,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(codes(report)).toEqual([]);
   });
 
-  test('verify notes since when a validator no longer confirms the chain’s backups, without failing', async () => {
+  test('verify passes, with a note, if a validator no longer confirms the blocks being backed up', async () => {
     const vault = await changed(
       saying<ChainAgreement>(
         agreement,
@@ -408,7 +408,7 @@ describe('the record of a restore', () => {
     expect(await restored(change)).toEqual(expected);
   });
 
-  test('a restore record signed by an unknown key is found, also with a checkpoint', async () => {
+  test('both full and incremental verify detect a restore log entry signed by an unknown key', async () => {
     expect(await restored({}, generateKeys().signer)).toEqual(['SIGNATURE_WRONG']);
   });
 });

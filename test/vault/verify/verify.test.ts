@@ -115,7 +115,7 @@ describe('verify', () => {
     }
   });
 
-  test('verify finds an older manifest replayed as the newest', async () => {
+  test('verify detects an old manifest that was copied to pose as the newest', async () => {
     const { vault, keys } = await threeSets();
     for (const [key, body] of [...vault.objects]) {
       if (!key.startsWith('sets/toy-1/manifests/00000002')) continue;
