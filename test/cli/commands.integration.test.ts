@@ -69,7 +69,7 @@ describe('the commands that read a vault', () => {
     expect(json()).toMatchObject({ code: 'NO_SUCH_SET', error: { remedy: expect.stringContaining('toy-1/2') } });
   });
 
-  test('status shows each component’s age, and that the next backup is due', async () => {
+  test('status shows the age of each database’s backup, and reports when the next is overdue', async () => {
     const { exit, json } = await cli('status');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({

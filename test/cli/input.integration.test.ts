@@ -132,7 +132,7 @@ describe('damage in a vault is a violation', () => {
       cpSync(at(`${DRILLS}/${name}`), at(`${DRILLS}/${name.replace('00000001', '00000002')}`));
   }
 
-  test('verify fails on a restore test record that was copied to a later number', async () => {
+  test('verify fails if an old restore test result was copied to pose as a newer one', async () => {
     copyFirstDrillToSecond();
     expect(await verify()).toMatchObject({ exit: 1, stdout: expect.stringContaining('is a copy of') });
   });

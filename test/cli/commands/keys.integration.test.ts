@@ -125,7 +125,7 @@ describe('a signing key that was lost', () => {
     await writeFile(join(cwd, 'old-public.pem'), old.publicKey);
   });
 
-  test('a lost signing key is reported until the config lists it as an earlier key', async () => {
+  test('a lost signing key is reported while the config does not list it in `signing.earlier`', async () => {
     const lost = await old.signer.fingerprint();
     expect(await signing()).toMatchObject([
       { level: 'fail', text: expect.stringContaining(lost), remedy: expect.stringContaining('signing.earlier') },

@@ -45,7 +45,7 @@ const prove = async (...args: string[]) => {
   return { exit, checkpoint: json()['checkpoint'] };
 };
 
-test('verify skips files that it checked earlier only when it uses the config’s own key', async () => {
+test('verify skips files that it checked earlier, unless --public-key or --no-checkpoint is given', async () => {
   expect(await prove()).toEqual({ exit: 0, checkpoint: null });
   expect(await prove()).toEqual({ exit: 0, checkpoint: { at: expect.any(String), objects: RUNS * 5 } });
   for (const everything of [['--no-checkpoint'], ['--public-key', 'public.pem']]) {

@@ -8,7 +8,7 @@ import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../src/features/shared/format.ts';
 import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 
-test('each leftover of a restore gets one line, with the command that removes it', () => {
+test('each database left behind by a restore gets one line, with the command that removes it', () => {
   const left = {
     kind: 'before',
     set: 'a/7',

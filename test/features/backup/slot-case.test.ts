@@ -4,7 +4,7 @@ import { assertNoSlotCaseConflict } from '../../../src/features/backup/slot-case
 import { getLeaseKey } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
-test('a run name that differs from an earlier one only by case is refused', async () => {
+test('a backup name that differs from an earlier one only by case is refused', async () => {
   const vault = new MemoryVault();
   await vault.putOnce(getLeaseKey('node-1', 'Before-Upgrade', 1), new Uint8Array());
   const refuse = (slot: string, node = 'node-1') => assertNoSlotCaseConflict(vault, node, Slot.parse(slot));

@@ -61,7 +61,7 @@ test('status treats a future-dated backup as being as old as the previous backup
   expect(answer.findings.map(({ alarm }) => alarm)).toEqual(expect.arrayContaining(['CLOCK_WRONG', 'RPO_EXCEEDED']));
 });
 
-test('a chain is reported as not restorable if a file of an old run is missing', async () => {
+test('a chain is reported as not restorable if a block file of an earlier backup is missing', async () => {
   await (await backUpChain(site)).grow(12);
   expect(await ask()).toMatchObject({ exit: 0, restorable: 'yes', backup: 'consortium/2' });
   await rm(await findVaultFile(site, /-block-0*4-\d+.*\.rlp(\.gz|\.zst)?$/));

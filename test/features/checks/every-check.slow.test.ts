@@ -113,7 +113,7 @@ describeWithPostgres('every command that reports checks shows the fault, or list
   afterAll(() => validator.stop());
 
   test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))(
-    'every command shows the fault of the check $id, or lists it as not checked',
+    'every health report shows a failure of the check $id, or lists it as not checked',
     async (row) => {
       await using site = await openSite();
       await row.cause(site, validator);

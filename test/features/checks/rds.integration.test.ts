@@ -50,7 +50,7 @@ test('doctor lists healthy RDS databases with engine and state', async () => {
   ]);
 });
 
-test('doctor fails a read replica, a wrong kind, a bad state and a missing database, and still checks the rest', async () => {
+test('doctor fails each RDS database that is a read replica, a cluster member, inaccessible or missing', async () => {
   rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
   rds.state.clusters.delete('mediator-1');
   rds.addInstance('sequencer-1', {}, holdStatus('inaccessible-encryption-credentials'));

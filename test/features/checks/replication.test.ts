@@ -35,7 +35,7 @@ async function found(natures: Readonly<Record<string, RdsReplicationInfo>>): Pro
 
 const instance = (multiAz: boolean, engine = 'postgres') => ({ engine, multiAz, replicas: [] });
 
-test('RDS is checked for replication, but other engines and missing databases are not', async () => {
+test('synchronous replication is checked for RDS PostgreSQL, but not other engines or missing databases', async () => {
   const natures = {
     'ledger-1': instance(false),
     'mediator-1': instance(false, 'aurora-postgresql'),

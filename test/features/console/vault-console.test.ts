@@ -88,7 +88,7 @@ describe('downloading a chain file', () => {
     return { ...opened, download, key: `chain/settlement/${name}` };
   }
 
-  test('the console downloads a chain file as stored, unless it has changed or is missing', async () => {
+  test('the console downloads a file of exported blocks as stored, unless it has changed or is missing', async () => {
     const { vault, key, download } = await openFirstFile();
     expect(await download()).toEqual(Buffer.from(vault.objects.get(key)!));
     vault.overwrite(key, vault.objects.get(key)!.toReversed());
@@ -97,7 +97,7 @@ describe('downloading a chain file', () => {
     await expect(download()).rejects.toThrow(/has no object/);
   });
 
-  test('downloading a chain file is refused if its manifest is not signed', async () => {
+  test('the console refuses to download exported blocks if their manifest’s signature is invalid', async () => {
     const { vault, download } = await openFirstFile();
     for (const key of vault.objects.keys()) if (/^chain.*\.sig$/.test(key)) vault.overwrite(key, Buffer.from('forged'));
     await expect(download()).rejects.toThrow(/not signed/);
@@ -110,7 +110,7 @@ describe('verification results', () => {
       recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, results),
     );
 
-  test('the console’s verification results come from the vault’s records, and go stale', async () => {
+  test('the console shows each backup’s last verification result, and marks an old success as stale', async () => {
     const opened = await openCopy();
     const { read, wait } = opened;
     await record(opened, [

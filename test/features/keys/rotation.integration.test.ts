@@ -15,7 +15,7 @@ import { runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const key = `1220${'5a'.repeat(32)}`;
 
-test('the old key may not be revoked while the node’s current keys cannot be read', async () => {
+test('revoking a node’s old key is unsafe while its current keys cannot be read', async () => {
   await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
   const before = await recheckNewestRotationSet(ctx, {});

@@ -101,7 +101,7 @@ test('a Lightning node is not restored without its replica', async () => {
     assertMatchesSchema(json.DatabaseRestoreJson, json.toDatabaseRestoreJson(each));
 });
 
-test('a Lightning node’s records can be read from the vault that they were uploaded to', async () => {
+test('a Lightning database that was uploaded to the vault can be exported for inspection', async () => {
   await uploadDatabase();
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), identity);

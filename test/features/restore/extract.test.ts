@@ -23,7 +23,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('extracting a component of the newest backup writes a new file that only its owner can read', async () => {
+test('extracting one dump from the newest backup writes a new file that only its owner can read', async () => {
   const ctx = createTestVaultContext({ cwd }, { vault: 'vault', publicKey: [keys.publicKey] });
   const request = { component: 'participant', to: 'participant.dump' };
   const result = await extractComponent(ctx, request);

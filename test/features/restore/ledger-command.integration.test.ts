@@ -46,7 +46,7 @@ nodes:
 });
 
 test.each(['missing', 'ledgerhold.yaml'])(
-  '`splice recover` refuses an output file in %s, which is not a folder, before using up an id',
+  '`splice recover` refuses to write node identities into %s, which is not a folder',
   async (folder) => {
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),

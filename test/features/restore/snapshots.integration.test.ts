@@ -146,7 +146,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls).toEqual(['restore db-app-toy-1-1', 'restore db-ledger-toy-1-1', 'add db-ledger-toy-1-1-1']);
   });
 
-  test('a snapshot restore creates one instance for a snapshot that has several components', async () => {
+  test('a snapshot restore creates one RDS instance for a snapshot that has several databases', async () => {
     const [first] = plan.components;
     if (first === undefined) throw new Error('a plan has components');
     const together = { ...plan, components: plan.components.map((each) => ({ ...each, target: first.target })) };
@@ -163,7 +163,7 @@ describe('a restore of snapshots', () => {
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
   });
 
-  test('a snapshot restore reports the components whose positions could not be read', async () => {
+  test('a snapshot restore reports the databases whose ledger positions could not be read', async () => {
     heights['ledger'] = undefined;
     expect(await restoreSnapshots(plan, options)).toMatchObject({ positionsUnknown: ['ledger'] });
   });
@@ -253,14 +253,14 @@ describe('a restore to points in time', () => {
   test.each([
     ['shorter', { from: 0, to: Date.parse('2026-11-01T01:00:30Z'), now: 0 }, 'reaches from'],
     ['missing', undefined, 'RDS keeps no log of it'],
-  ])('a point-in-time restore creates nothing if a log is %s', async (_, window, why) => {
+  ])('a point-in-time restore creates nothing if RDS’s restorable window is %s', async (_, window, why) => {
     reach = window;
     const refused = { name: 'OutsideLog', message: expect.stringContaining(why) };
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refused);
     expect(rds.calls).toEqual([]);
   });
 
-  test('a point-in-time restore continues after an interruption, even if the log has advanced', async () => {
+  test('an interrupted point-in-time restore continues even if RDS no longer has the WAL for that time', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
     await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
     reach = undefined;

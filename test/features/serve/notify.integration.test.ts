@@ -239,7 +239,7 @@ describe('alarm notifications', () => {
     expect(await readdir(join(dir, 'kept'))).toEqual([]);
   });
 
-  test('serve warns and continues if state cannot be saved for the next start', async () => {
+  test('serve warns and continues if unsent notifications cannot be saved for the next start', async () => {
     await writeFile(join(dir, 'file'), '');
     const { alarms, sent, warnings, state, aMinuteLater } = board(
       createJsonStore<readonly Notification[]>(join(dir, 'file', 'queue.json')),

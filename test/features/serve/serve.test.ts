@@ -141,7 +141,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test('serve raises a running node’s alarm only if a second check confirms it, and keeps it while checks cannot run', async () => {
+  test('serve raises a replication alarm only on seeing the fault twice, and keeps it if it cannot recheck', async () => {
     const problem = toTestAssessment([{ id: 'replication', subject: 'a', alarm: 'REPLICATION_UNSAFE' }]);
     const fine = toTestAssessment([]);
     const unchecked = { ...fine, notChecked: [{ id: 'replication', title: '', subject: 'a', reason: 'down' }] };

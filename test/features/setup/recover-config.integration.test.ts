@@ -120,7 +120,7 @@ test('without a stored config, recovery writes an example config that deletes no
   expect(written).not.toHaveProperty('retention');
 });
 
-test('a recovery.txt that names another vault is reported once', async () => {
+test('recovery instructions (recovery.txt) that point to another vault are reported once', async () => {
   await store();
   await store();
   expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);

@@ -5,12 +5,12 @@ import { loadFirstNode } from '../../support/sets/splice-backups.ts';
 const { env } = process;
 
 describe('the database that a deployment really uses', () => {
-  test('the database name is taken from the output of the configured command', async () => {
+  test('the name of the database to back up can come from the output of a command in the config', async () => {
     expect(await queryDatabaseName('sh -c "echo $NAME"', { ...env, NAME: 'participant-4' })).toBe('participant-4');
   });
 
   test.each(['false', 'no-such-program-here', 'true', 'echo two words', "printf 'a\\nb'"])(
-    'the database name is never guessed when %s gives no usable answer',
+    'the database name is never guessed if its lookup command, %s, gives no usable answer',
     async (command) => {
       await expect(queryDatabaseName(command, env)).rejects.toMatchObject({
         name: 'DeploymentSilent',
@@ -19,7 +19,7 @@ describe('the database that a deployment really uses', () => {
     },
   );
 
-  test('the database name from the command overrides the one in the address', async () => {
+  test('a database name printed by the config’s `database.command` overrides the one in the URL', async () => {
     const yaml = `
 network: acme
 vault: { folder: ./vault }

@@ -44,7 +44,7 @@ const prepare = (env: Record<string, string>, text = synchronizer) => {
 };
 
 describe('prepareNodeDatabasesAndOrder', () => {
-  test('preparing a node resolves addresses, makes paths absolute, and sorts the components', async () => {
+  test('loading a node’s config resolves URLs and paths, and puts its databases in backup order', async () => {
     const { plan, databases } = await prepare(urls);
     expect(plan.waves).toEqual([['participant', 'mediator'], ['sequencer']]);
     expect(databases.get('sequencer')).toEqual({ url: urls.SEQUENCER_DB_URL, sslRootCert: '/etc/./db-ca.pem' });
@@ -80,7 +80,7 @@ describe('prepareNodeDatabasesAndOrder', () => {
     expect(message).not.toContain('secret-pw');
   });
 
-  test('databases of the same name that are reached through different commands count as different', async () => {
+  test('databases with the same URL count as different if reached through different `docker exec` commands', async () => {
     const text = synchronizer
       .replace('url: { env: MEDIATOR_DB_URL }', 'url: postgres://u@localhost/node, via: docker exec -i one')
       .replace('url: { env: SEQUENCER_DB_URL }', 'url: postgres://u@localhost/node, via: docker exec -i two');
@@ -97,7 +97,7 @@ signing: { keyFile: k }
 nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0.0.1:1 }, validators: [{ name: a, rpc: http://10.0.0.2:1 }] }]
 `,
     ],
-  ])('%s is refused by name, since no command supports it', async (_what, text) => {
+  ])('preparing a database backup for %s is refused as not supported', async (_what, text) => {
     await expect(prepare(urls, text)).rejects.toThrow(NotSupportedYet);
   });
 

@@ -54,7 +54,7 @@ test('two configs do not share a state folder, and nothing is written next to th
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('local state stored next to the config is found, and does not come back once cleared', async () => {
+test('a state file in its old location next to the config is read, but ignored once the state is cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');
@@ -70,7 +70,7 @@ async function stopBank(ctx: Awaited<ReturnType<typeof load>>, calls: string[], 
   await withServiceStopped(target, service, createHaltPorts(ctx, { now: () => new Date() }), AbortSignal.any([]), work);
 }
 
-test('a node recorded as stopped in the old state location is not stopped again', async () => {
+test('a backup does not stop a node again if a state file next to the config says that it is stopped', async () => {
   const calls: string[] = [];
   await stopBank(await loadConfig('etc/one.yaml', { cwd: root, env: {} }), calls, async () => {
     expect(await findErrorIfNodeHalted(await load(), 'bank')).toMatchObject({ name: 'HaltedElsewhere' });

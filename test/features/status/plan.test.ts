@@ -19,7 +19,7 @@ test('`plan` shows a chain’s next block, and what retention would do with each
   assertMatchesSchema(BackupPlanJson, toBackupPlanJson(plan));
 });
 
-test('`plan` shows the RDS snapshot budget, and a cost estimate that includes consortium members', async () => {
+test('`plan` shows the use of the RDS snapshot quota, and costs that include consortium members', async () => {
   const node = '{ name: p-1, protocol: canton, components: { participant: { rds: a } } }';
   const more = `aws: { account: '111111111111', region: eu-central-1 }
 members: [{ id: bank-a, account: '222222222222' }]`;

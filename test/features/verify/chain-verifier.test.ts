@@ -20,7 +20,7 @@ import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-histor
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { parseStoredJson } from '../../support/forge.ts';
 
-test('a chain file whose compression differs from its record fails verification', async () => {
+test('a file of exported blocks fails verification if its compression differs from its metadata', async () => {
   const { vault, run } = await createHistoryFixture(4);
   await run('one');
   const record = parseStoredJson<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
@@ -42,7 +42,7 @@ test('a chain file whose compression differs from its record fails verification'
 test.each([
   ['other bytes', Buffer.from('hidden')],
   ['another frame', zstdCompressSync('hidden')],
-])('a chain file in a bucket fails verification if %s follow its compressed blocks', async (_, tail) => {
+])('a block file in a bucket fails verification if %s follow its compressed blocks', async (_, tail) => {
   const fixture = await createHistoryFixture(4);
   await fixture.run('one');
   const record = parseStoredJson<ChainRecord>(fixture.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));

@@ -16,7 +16,7 @@ const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-files-'));
 afterAll(() => rm(cwd, { recursive: true }));
 const ctx = createTestContext({ cwd });
 
-test('chain files are sorted into one history, and a gap is reported on the file after it', async () => {
+test('verify sorts exported block files by block number, and fails the first file after missing blocks', async () => {
   const { blocks } = await buildToyChain(Array.from({ length: 6 }, () => ({})));
   await writeFile(join(cwd, 'early.rlp'), Buffer.concat(blocks.slice(0, 2)));
   await writeFile(join(cwd, 'late.rlp'), Buffer.concat(blocks.slice(3)));

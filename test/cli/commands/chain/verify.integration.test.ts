@@ -135,7 +135,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('chain verify prints the first and last block, the hash rules, and the unverified parent', async () => {
+  test('chain verify prints the first and last block, the block hash type, and the unchecked parent hash', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
     expect(stdout).toContain(`first block   10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
     expect(stdout).toContain(`last block    19, ${chain.hashes[19]}`);

@@ -248,7 +248,7 @@ describe('a replica that has seen evidence of a newer state', () => {
         expect(await shipOnce()).toMatchObject({ code: 'NOT_RESTORABLE', newerVersion: NEWER });
       },
     ],
-  ])('%s: a Lightning replica that knows it is outdated refuses restores until a new snapshot', async (_sign, give) => {
+  ])('a Lightning replica shown to be outdated by %s refuses restores until it is reseeded', async (_sign, give) => {
     await give();
     await old.close();
     await server.close();

@@ -211,7 +211,7 @@ describe('members of a network on one machine', () => {
     });
   });
 
-  test('each consortium member gets signed upload records that verify with only the public key', async () => {
+  test('each consortium member gets signed lists of the files sent to it, verifiable with the public key', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     expect((await cli('members', 'receipts', 'bank-a')).json()).toMatchObject({ code: 'NO_RECEIPTS', receipts: [] });
     await cli('deliver');
@@ -249,7 +249,7 @@ describe('members of a network on one machine', () => {
     expect((await cli('members', 'receipts', 'bank-x')).json()).toMatchObject({ error: { name: 'UsageError' } });
   });
 
-  test('each consortium member gets signed audit results for its files, along with its upload records', async () => {
+  test('`members receipts` includes the signed results of re-reading a consortium member’s files', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
     const vault = createFolderVault(join(fixture.cwd, 'vault'));

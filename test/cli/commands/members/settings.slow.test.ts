@@ -106,7 +106,7 @@ describe('bad input', () => {
     ['no name', '', 'UsageError', 2],
     ['a folder in the place of a receipt', 'taken', 'FileExists', 2],
     ['a pipe in the place of a receipt', 'piped', 'FileExists', 2],
-  ])('writing upload records into %s fails at once with a named error', async (_, out, name, exit) => {
+  ])('saving a consortium member’s upload receipts to %s fails with a named error', async (_, out, name, exit) => {
     await mkdir(join(fixture.cwd, 'taken/00000001.json'), { recursive: true });
     await mkdir(join(fixture.cwd, 'piped'));
     execFileSync('mkfifo', [join(fixture.cwd, 'piped/00000001.json')]);

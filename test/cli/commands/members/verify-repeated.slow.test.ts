@@ -130,7 +130,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(others);
   });
 
-  test('verify’s state file needs an existing folder, and cannot be used with single backups', async () => {
+  test('`verify --remember` needs an existing folder, and cannot be used with a single named backup', async () => {
     await member('bank-a');
     expect((await verify('--vault', 'bank-a', '--remember', 'no/seen.json')).exit).toBe(2);
     expect((await verify('1', '--vault', 'bank-a', '--remember', 'seen.json')).exit).toBe(2);

@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('with an incomplete restore log, backups refuse the old RDS instance, but later only warn', async () => {
+  test('if the vault logs only part of a restore, backups refuse the old RDS instance, but later only warn', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');
@@ -229,7 +229,7 @@ describe('during a restore of several nodes', () => {
     await expect(network.backUp('sync')).rejects.toMatchObject(unfinished);
   });
 
-  test('applying a restore plan without its network.json blocks only that node’s backups, and says so', async () => {
+  test('one node’s restore plan, applied without the network-wide plan, blocks only that node’s backups', async () => {
     await using network = await planLoss();
     await copyFile(join(network.folder, 'lost/sync-1.json'), join(network.folder, 'alone.json'));
     const { stderr } = await network.cli('restore', 'apply', 'alone.json', '--fenced');

@@ -205,7 +205,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
 
-  test('a restore plan warns only of unconfigured participants, and lists what a new server needs', async () => {
+  test('a sequencer’s restore plan warns of participants outside the config, and lists new-server setup', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     const { stdout } = await plan('--lost', 'sync', 'bank', '--out', 'night');
     for (const text of [stdout, await readFile(join(folder, 'night/runbook.md'), 'utf8')]) {

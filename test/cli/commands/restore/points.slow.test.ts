@@ -40,7 +40,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
   };
   const restores = () => network.rds.log.filter(({ action }) => /^RestoreDB\w+ToPointInTime$/.test(action));
 
-  test('a point-in-time restore creates new RDS instances, and compares them before nodes start', async () => {
+  test('a point-in-time restore creates RDS instances, and checks their consistency before nodes start', async () => {
     const planned = await cli('plan', '--lost', 'sync/sequencer', '--at', 'latest', '--out', 'plans');
     expect(planned).toMatchObject({ exit: 0 });
     const missing = expect.stringContaining('sync/sequencer is not restored yet');

@@ -97,7 +97,7 @@ ${more}`,
     expect(await setsNow()).toBe(0);
   });
 
-  test('revoking a node’s old key is safe once both vaults have the new one, until another appears', async () => {
+  test('revoking a node’s old key is safe once both vaults have the new key, until the node adds another', async () => {
     expect(await json('rotation', 'status')).toMatchObject({ exit: 1, code: 'NO_ROTATION' });
     await addKey(NEW_KEY);
     const begun = await json('rotation', 'begin', '--key', `${NEW_KEY.slice(0, 16)}...`);

@@ -109,7 +109,7 @@ describe('backup of a node that is deployed', () => {
     expect((await cli(['backup', '--slot', 'b'])).exit).toBe(0);
   });
 
-  test('backup on AWS only warns if the user may read manifests but not the per-database records', async () => {
+  test('backup on AWS only warns if the user may not read which databases were backed up', async () => {
     on.fake.onStart = async (execution) => {
       const steps = createExecutionSteps(on.fixture, execution);
       const claimSlot = await steps.claim(execution.arn);

@@ -110,7 +110,7 @@ describeHere('backup of a running validator', () => {
     expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
   });
 
-  test('backup refuses a participant whose id differs from the registered one', async () => {
+  test('backup refuses a participant whose id differs from the one in the config', async () => {
     const yaml = fixture.yaml.replace(
       'protocol: splice',
       `protocol: splice\n    participant: PAR::other::1220${'0'.repeat(64)}`,

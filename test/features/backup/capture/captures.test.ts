@@ -47,7 +47,7 @@ function fixture() {
 }
 
 describe('createLocalCaptures', () => {
-  test('a dump is started only once, however often start is called', async () => {
+  test('starting the same dump twice in one backup run takes only one dump', async () => {
     const { captures, taken, job } = fixture();
     const handles = [await captures.start(order), await captures.start(order)];
     expect(new Set(handles).size).toBe(1);
@@ -67,7 +67,7 @@ describe('createLocalCaptures', () => {
     expect(await captures.finish(handle)).toBe(captured);
   });
 
-  test('polling and finishing a failed dump rethrow the original error, which is reported once', async () => {
+  test('a failed dump is reported once, and each later request for its result gets the original error', async () => {
     const { captures, job, events } = fixture();
     const handle = await captures.start(order);
     const failure = new Error('it broke');
@@ -77,7 +77,7 @@ describe('createLocalCaptures', () => {
     expect(events).toEqual(['started', 'progress', 'failed']);
   });
 
-  test('stop aborts running dumps and resolves when they have ended', async () => {
+  test('stopping a backup aborts its running dumps, and waits until they have ended', async () => {
     const { captures, taken } = fixture();
     const handle = await captures.start(order);
     const reason = new Error('given up');
@@ -86,7 +86,7 @@ describe('createLocalCaptures', () => {
     await expect(captures.finish(handle)).rejects.toBe(reason);
   });
 
-  test('a dump handle from another process is refused with a named error', async () => {
+  test('polling a dump that this process did not start fails with an error that names the dump', async () => {
     const { captures } = fixture();
     await expect(captures.poll('node/slot/1/gone', 0)).rejects.toThrow('no capture node/slot/1/gone');
   });

@@ -114,7 +114,7 @@ async function retain(vault: MemoryVault, keepLast: number, now: Date) {
 }
 
 describe('a file stored in chunks', () => {
-  test('a chunked file stores only its changed chunks, and reads back whole', async () => {
+  test('an incremental backup stores only a file’s changed chunks, and reads the file back whole', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', b: 'bb', log: 'y' });
@@ -185,7 +185,7 @@ describe('a file stored in chunks', () => {
     expect([...vault.objects.keys()]).toEqual([]);
   });
 
-  test('a chunked file is copied completely to a second vault', async () => {
+  test('an incremental backup is copied to the off-site vault with all its chunks', async () => {
     const vault = new MemoryVault();
     const second = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });

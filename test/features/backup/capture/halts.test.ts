@@ -131,7 +131,7 @@ describe('a service that a killed process has left stopped', () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('a service that another pod has stopped is restarted once that pod stops refreshing its marker file', async () => {
+  test('a service stopped by another pod’s backup is restarted once that pod’s heartbeat ends', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
     expect(await restartAbandonedServices(ports, () => service())).toEqual([]);
     const touched = new Date(Date.now() - 61_000);

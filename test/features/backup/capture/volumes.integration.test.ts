@@ -33,7 +33,7 @@ test('databases on one volume share a snapshot', async () => {
   expect((await readdir(join(folder, 'snapshots'))).filter((file) => file.endsWith('.json'))).toHaveLength(1);
 });
 
-test('if one volume is missing, the backup knows which snapshots it must delete', async () => {
+test('if one volume is missing, the snapshots already taken of the others can be deleted', async () => {
   const begun: PendingSnapshot[] = [];
   const cutting = cut({ participant: on('shared'), sequencer: on('missing') }, begun);
   await expect(cutting).rejects.toThrow('"missing" not found');

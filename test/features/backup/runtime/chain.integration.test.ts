@@ -100,7 +100,7 @@ describe('a run over a chain', () => {
     await expectSound(it);
   });
 
-  test('a chain backup does not reuse files that were removed from the history', async () => {
+  test('a chain backup does not reuse block files that an earlier reorganization orphaned', async () => {
     const it = await createHistoryFixture(8);
     await it.run('one');
     const first = it.node.chain;
@@ -146,7 +146,7 @@ describe('a run over a chain', () => {
     expect(await it.records()).toEqual([]);
   });
 
-  test('a chain reorganization after the validators agreed, but before the first file, leaves no file', async () => {
+  test('a chain reorganization between confirming the head and exporting blocks leaves no block file', async () => {
     const it = await createHistoryFixture(4);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 4, buildBranch(4, 1));
@@ -191,7 +191,7 @@ describe('a run over a chain', () => {
     expect(entries.map(({ canonical }) => canonical)).toEqual([true, true, true]);
   });
 
-  test('after a reorganization, the run records the new block hash at the end of each abandoned file', async () => {
+  test('after a reorganization, a backup records the hash that replaced each orphaned file’s last block', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));

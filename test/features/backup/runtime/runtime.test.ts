@@ -63,7 +63,7 @@ const baseOptions = {
 const options = { executionId: 'run-1' };
 
 describe('a local workflow run', () => {
-  test('the local workflow engine passes the state through tasks by path, and returns it', async () => {
+  test('the local workflow engine passes data between tasks by JSONPath, and returns the final state', async () => {
     const definition = machine('A', {
       A: task('a', { Parameters: { 'who.$': '$$.Execution.Id', 'n.$': '$.n' }, Next: 'B' }),
       B: task('b', { Parameters: { 'from.$': '$.a.out' }, End: true }),

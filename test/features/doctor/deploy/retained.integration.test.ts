@@ -104,7 +104,7 @@ test('before reusing a deleted stack’s vault, doctor compares its consortium m
   ]);
 });
 
-test('doctor reports a retained secret that `aws.retained` lacks, since deploying would create it again', async () => {
+test('doctor reports a deleted stack’s secret that the config does not reuse, since the name would clash', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(RETAINED), async () => ({ secrets: [SECRET] }));

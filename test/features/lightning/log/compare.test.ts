@@ -38,6 +38,6 @@ test.each([
   ['a row less', 'DELETE FROM pairs', 'pairs'],
   ['a table more', 'CREATE TABLE "more ""tables""" (id)', 'more "tables"'],
   ['a table less', 'DROP TABLE version', 'version'],
-])('the comparison detects databases that differ by %s', (_, more, different) => {
+])('comparing Lightning databases that differ by %s reports a table only if its data differs', (_, more, different) => {
   expect(findDifferentTable(database('one', ''), database('other', more))).toBe(different);
 });

@@ -48,7 +48,7 @@ function lose({ root, folder }: LogFixture, part: number): void {
   }
 }
 
-test('whatever crashes, a restore replays each acknowledged write exactly once', async () => {
+test('whatever crashes, a Lightning restore applies each acknowledged write exactly once', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.double({ min: 0, max: 1, noNaN: true }), run),
     { numRuns: 15 },

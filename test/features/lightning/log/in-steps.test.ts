@@ -17,7 +17,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a file copied in steps has every byte, whatever the size of the last step', () => {
+test('a file copied with periodic fsyncs has every byte, whatever its size', () => {
   const from = join(folder, 'from');
   const to = join(folder, 'to');
   for (const size of [0, 1, 4 * MEGABYTE, 4 * MEGABYTE + 1]) {
@@ -27,7 +27,7 @@ test('a file copied in steps has every byte, whatever the size of the last step'
   }
 });
 
-test('a file is unlinked before it is truncated, so that a reader can detect the removal', async () => {
+test('a Lightning replica unlinks an old file before truncating it, so that readers detect the removal', async () => {
   const path = join(folder, 'old');
   writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
   await using reader = await open(path);

@@ -13,7 +13,7 @@ const batch = (epoch: number, number: number, text = `${epoch}/${number}`) => {
 const encoded = (...batches: readonly ReturnType<typeof batch>[]) => Buffer.concat(batches.flatMap(encodeBatch));
 
 describe('the batches of a journal', () => {
-  test('the replica’s journal reads back as written, and ignores a batch cut off at any byte', () => {
+  test('a Lightning replica’s write-ahead journal reads back as written, ignoring a torn last batch', () => {
     const before = encoded(batch(3, 0), batch(3, 1));
     const last = encoded(batch(3, 2, 'x'.repeat(6000)));
     fc.assert(
@@ -27,7 +27,7 @@ describe('the batches of a journal', () => {
     expect(decodeConsecutiveBatches(Buffer.concat([before, last])).batches).toHaveLength(3);
   });
 
-  test('the replica’s journal detects a missing batch of writes from the later ones', () => {
+  test('a Lightning replica detects a damaged batch of writes in the middle of its write-ahead journal', () => {
     const whole = encoded(batch(3, 0), batch(3, 1), batch(3, 2));
     whole[4096 + 60] = 0xff;
     expect(decodeConsecutiveBatches(whole)).toEqual({ batches: [batch(3, 0)], beyond: 3 });
@@ -35,7 +35,7 @@ describe('the batches of a journal', () => {
 });
 
 describe('the replica’s journal', () => {
-  test('the replica’s journal recovers everything that the log lost in a power failure', async () => {
+  test('after a power failure, a Lightning replica recovers lost writes from its write-ahead journal', async () => {
     using here = new LogFixture();
     // Four batches fill a file: version 5 is in the other one.
     const [, , , , fifth = 0] = await here.write(toyWrites(6));
@@ -47,7 +47,7 @@ describe('the replica’s journal', () => {
     expect(await here.newest()).toBe(7);
   });
 
-  test('a Lightning replica with a damaged journal keeps refusing to read its write log', async () => {
+  test('a Lightning replica with a damaged write-ahead journal keeps refusing to read its stored writes', async () => {
     using here = new LogFixture();
     await here.write(toyWrites(4));
     const file = join(here.root, 'journal-1');

@@ -8,7 +8,7 @@ import { addsChannel, toyWrites } from './toy-writes.ts';
 const damaged = expect.objectContaining({ name: 'LogDamaged' });
 
 describe('the replica’s write log', () => {
-  test('the write log loses only a truncated write, and accepts it when it is sent again', async () => {
+  test('a Lightning replica loses only a truncated write, and accepts it when it is sent again', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -19,7 +19,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(4);
   });
 
-  test('the write log reports damage if an earlier write has changed', async () => {
+  test('a Lightning replica reports damage if an earlier write has changed on disk', async () => {
     using here = new LogFixture();
     const [first = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -30,7 +30,7 @@ describe('the replica’s write log', () => {
     await expect(here.newest()).rejects.toEqual(damaged);
   });
 
-  test('the write log reports damage if acknowledged writes are missing at the end', async () => {
+  test('a Lightning replica reports damage if its last acknowledged writes are missing', async () => {
     using here = new LogFixture();
     const [, second = 0] = await here.write(toyWrites(3));
     here.loseJournal();
@@ -38,7 +38,7 @@ describe('the replica’s write log', () => {
     await expect(here.newest()).rejects.toThrow(/1\.log is damaged: it ends at byte/);
   });
 
-  test('the write log reports damage if a whole file is missing', async () => {
+  test('a Lightning replica reports damage if a whole file of stored writes is missing', async () => {
     using here = new LogFixture();
     await here.with(async (log) => {
       for (const write of toyWrites(3)) await add(log, write);
@@ -55,7 +55,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(4);
   });
 
-  test('the write log’s version counter wraps to 0 after 2^32 - 1', async () => {
+  test('a Lightning replica accepts a database version that wraps to 0 after 2^32 - 1', async () => {
     using here = new LogFixture();
     await here.write([]);
     writeFileSync(join(here.folder, '1-4294967294.sqlite'), '');
@@ -64,7 +64,7 @@ describe('the replica’s write log', () => {
     expect(await here.newest()).toBe(1);
   });
 
-  test('the write log is not reset to an older database, even after a power failure', async () => {
+  test('a Lightning replica cannot be reset to an older database, even after a power failure', async () => {
     using here = new LogFixture();
     await here.write(toyWrites(3));
     rmSync(join(here.folder, 'acknowledged'));

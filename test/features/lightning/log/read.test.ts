@@ -32,14 +32,14 @@ function read(bytes: Buffer): LogEnd & { versions: number[] } {
 }
 
 describe('the records of a log', () => {
-  test('reading a log stops before a write that is truncated at any byte', () => {
+  test('reading a Lightning replica’s log stops before a write that is truncated at any byte', () => {
     for (let size = second; size < WHOLE.length; size += 1) {
       const end = { position: second, size, following: undefined };
       expect(read(WHOLE.subarray(0, size))).toEqual({ ...end, versions: [1, 2] });
     }
   });
 
-  test('a change to any byte of a log is detected by the records after it', () => {
+  test('a change to any byte of a write in the middle of a Lightning replica’s log is detected', () => {
     for (let at = first; at < second; at += 1) {
       const changed = Buffer.from(WHOLE);
       changed[at] = (changed[at] ?? 0) ^ 1;

@@ -6,7 +6,7 @@ import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
-test('if an older release logged several writes with one version number, the rebuild uses the last', async () => {
+test('if an older release stored several Lightning writes under one version, a restore uses the last', async () => {
   using here = new LogFixture();
   const to = join(here.root, 'rebuilt.sqlite');
   here.writeUnchecked([...toyWrites(2), addsChannel(2, 'instead')]);
@@ -25,7 +25,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
     { name: 'a first start', recordings: ['a'], database: 'a' },
     { name: 'a restart', recordings: ['a', 'b'], database: 'b' },
   ])(
-    '$name: the database rebuilt from the log equals lightningd’s, including rowids',
+    '$name: the database rebuilt from replicated writes equals lightningd’s, including rowids',
     async ({ recordings, database }) => {
       using here = new LogFixture();
       const to = join(here.root, 'rebuilt.sqlite');

@@ -28,7 +28,7 @@ beforeEach(() => {
   syncs.length = 0;
 });
 
-test('a write is acknowledged after exactly one fsync, never before', async () => {
+test('a Lightning replica acknowledges a write after exactly one fsync, never before', async () => {
   using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) {
@@ -38,7 +38,7 @@ test('a write is acknowledged after exactly one fsync, never before', async () =
   });
 });
 
-test('a write whose sync failed is not acknowledged, and is rewritten when it is sent again', async () => {
+test('a Lightning replica does not acknowledge a write whose fsync failed, and rewrites it when resent', async () => {
   using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(2)) await add(log, write);

@@ -5,7 +5,7 @@ import { build } from 'esbuild';
 const ROOT = join(import.meta.dirname, '../../../..');
 const WORKER = 'src/features/lightning/log/worker.ts';
 
-test('the worker module is a separate file in the bundle, since a thread runs the whole file', async () => {
+test('the code of the Lightning replica’s worker thread is bundled as a separate file', async () => {
   const { metafile } = await build({
     absWorkingDir: ROOT,
     entryPoints: ['src/features/lightning/replica/server.ts'],

@@ -22,7 +22,7 @@ describe('messages from lightningd', () => {
     );
   });
 
-  test('an oversized message gives an error with its size once it ends', () => {
+  test('an oversized message from lightningd is read to its end, and then rejected with its size', () => {
     const split = createMessageSplitter(10);
     expect(split(Buffer.from('{"a":"12"} {"a":"')).map(String)).toEqual(['{"a":"12"}']);
     expect(split(Buffer.from('0123456789'))).toEqual([]);

@@ -24,7 +24,7 @@ describe('the plugin’s spool file', () => {
   };
   const versions = () => [...readSpooledRecords(folder)].map(({ version }) => version);
 
-  test('the local write buffer, cut off at any byte, loses only the incomplete write', () => {
+  test('a Lightning node’s local write buffer, cut off at any byte, loses only the incomplete write', () => {
     const log = filled(7, 8);
     const whole = readFileSync(log);
     const { bytes } = encodeRecord(RECORD.write, 9, packStatements(['never answered']));
@@ -40,7 +40,7 @@ describe('the plugin’s spool file', () => {
     }
   });
 
-  test('the local write buffer is refused if an acknowledged write is missing or altered', () => {
+  test('a Lightning node’s local write buffer is refused if an acknowledged write is missing or altered', () => {
     const log = filled(7, 8);
     const whole = readFileSync(log);
     const changed = Buffer.from(whole);
@@ -54,7 +54,7 @@ describe('the plugin’s spool file', () => {
     }
   });
 
-  test('draining the local write buffer sends every write, including new arrivals, and leaves it empty', () => {
+  test('draining a Lightning node’s local write buffer sends every write, even new ones, and empties it', () => {
     const spool = Spool.open(folder);
     spool.add(write(0xffff_ffff), MANY);
     const sent: number[] = [];

@@ -110,7 +110,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('a node waits for the replica again once local buffering is turned off, and the replica records that', async () => {
+  test('once local buffering is turned off, a Lightning node tells its replica, and waits if it is down', async () => {
     const maySpool = async () => {
       const reader = await replica.connect({ lease: 0 });
       const { maySpool: is } = await reader.status();
@@ -145,7 +145,7 @@ describe('a node that may run without its replica', () => {
     expect(existsSync(folder)).toBe(false);
   });
 
-  test('a node stops once it was restored on another machine, even though it could buffer changes locally', async () => {
+  test('a Lightning node stops once it was restored elsewhere, even though it could buffer writes locally', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     await replica.start();

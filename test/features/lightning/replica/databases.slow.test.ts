@@ -34,7 +34,7 @@ describe('the databases of a replica', () => {
     await expect(restore.download(file)).rejects.toMatchObject({ code: 'EEXIST' });
   });
 
-  test('the replica compacts its log while the node runs, and still accepts the last write again', async () => {
+  test('a Lightning replica compacts its log while the node runs, and accepts a resend of the last write', async () => {
     await using replica = await ReplicaFixture.start({ compactAt: 2_000 });
     const alice = await replica.connect();
     const writes = toyWrites(60);
@@ -51,7 +51,7 @@ describe('the databases of a replica', () => {
     expect(replica.warnings).toEqual([]);
   });
 
-  test('after the node ran without the plugin, the replica’s log is reset to the node’s database', async () => {
+  test('after a Lightning node ran without the plugin, uploading its database resumes replication', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
@@ -76,7 +76,7 @@ describe('the databases of a replica', () => {
     expect(await alice.newest()).toBe(11);
   });
 
-  test('the replica’s scheduled check detects a log from which no database can be rebuilt', async () => {
+  test('a Lightning replica periodically rebuilds the database, and reports a write that cannot be applied', async () => {
     await using replica = await ReplicaFixture.start({ verifyEvery: 50 });
     const alice = await replica.connect();
     for (const write of toyWrites(2)) await alice.append(write);

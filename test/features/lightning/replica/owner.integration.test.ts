@@ -46,7 +46,7 @@ describe('a replica’s copy belongs to one node_id', () => {
     },
   );
 
-  test('another Lightning node cannot take over a replica, even with a higher lock number', async () => {
+  test('a Lightning node cannot take over another node’s replica, even by claiming to be a later restore', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));

@@ -90,7 +90,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('a Lightning restore is refused if writes from before a plugin switch may exist only on the node', async () => {
+  test('Core Lightning’s backup plugin cannot restore while ours may have left writes buffered on the node', async () => {
     await using here = await withReference();
     const before = await here.replica.connect();
     for (const write of toyWrites(3)) await before.append(write);

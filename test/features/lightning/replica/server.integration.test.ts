@@ -44,7 +44,7 @@ describe('a Lightning replica', () => {
     expect(await alice.status()).toMatchObject({ node: 'alice', lease: 1, version: 4, connected: true });
   });
 
-  test('the replica lets only the node’s key write, and is trusted only with its own key', async () => {
+  test('a Lightning replica refuses an unknown node or key, and a node refuses a wrong replica certificate', async () => {
     await using replica = await ReplicaFixture.start();
     await expect(replica.connect({ key: generatePrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ node: 'carol' })).rejects.toMatchObject({ name: 'WriteRefused' });
@@ -80,7 +80,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ lease: 2 })).append(write(2));
   });
 
-  test('a restore from a damaged log does not lock the old node out', async () => {
+  test('a failed restore from a damaged Lightning replica does not lock the old node out', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     for (const version of [1, 2]) await alice.append(write(version));

@@ -110,7 +110,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  test('the old node is not locked out if the replica cannot rebuild the database', async () => {
+  test('a Lightning restore does not lock the old node out if the replica cannot rebuild the database', async () => {
     const takeOver = async () => {
       throw new Error('the old node cannot go on now');
     };

@@ -135,7 +135,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     await node.stop();
   });
 
-  test('one changed byte fails the restore test before the client reads the file', async () => {
+  test('one changed byte in a block file fails the restore test before geth reads the file', async () => {
     const copy = join(folder.path, 'changed');
     await cp(fileURLToPath(chain.vault.url), copy, { recursive: true });
     const vault = createFolderVault(copy);

@@ -30,7 +30,7 @@ beforeAll(async () => {
   await runner.run(toSlot(NOW));
 });
 
-test('validating a chain’s history requests no object twice, and reads the runs in parallel', async () => {
+test('validating a chain’s backups reads them in parallel, and requests no vault object twice', async () => {
   const vault = original.copy();
   const get = jest.spyOn(vault, 'get');
   const stat = jest.spyOn(vault, 'stat');
@@ -48,7 +48,7 @@ test.each([
   [10, true],
   [11, false],
 ])(
-  'a chain’s history as of backup %i lists the files of that time (abandoned branch: %s)',
+  'choosing chain backup %i gives the block files of that time (on an abandoned fork: %s)',
   async (seq, isEarlierBranch) => {
     const expected = await readHistory(original, node, seq);
     expect(await read(original, seq)).toEqual({
