@@ -115,7 +115,7 @@ nodes:
     }
   });
 
-  test(`reading the dumps exposes ${ROUNDS} wrongly ordered backups whose recorded offsets were forged`, async () => {
+  test(`deep verification rejects ${ROUNDS} wrongly ordered backups with forged offsets in their metadata`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
     const believed = await verifyVault({

@@ -173,7 +173,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('the dump task writes an encrypted dump, its ledger offsets and its result to the vault', async () => {
+  test('a Fargate dump task writes an encrypted dump, its ledger offsets and its result to the vault', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;
     expect({ code, log }).toMatchObject({ code: 0 });
@@ -216,7 +216,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect(first.program.exitCode).toBeNull();
   });
 
-  test('the dump task stops when another run takes over, and leaves no dump or result', async () => {
+  test('a Fargate dump task stops once its backup has failed, and leaves no dump or result', async () => {
     const order = await claimed(orderAt('stale', slow));
     const { ended } = start(order);
     await untilBeating(order, 2);
@@ -226,7 +226,7 @@ describeWithPostgres('the program of the dump task', () => {
     expect((await keysOf(order)).filter((key) => !key.startsWith('tasks/participant/0'))).toEqual([]);
   });
 
-  test('the dump task does not start unless its run holds the backup lock', async () => {
+  test('a Fargate dump task writes nothing unless it belongs to the backup in progress', async () => {
     const order = orderAt('nobody');
     expect(await start(order).ended).toMatchObject({ code: 5 });
     expect(await keysOf(order)).toEqual([]);

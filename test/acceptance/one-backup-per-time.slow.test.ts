@@ -109,7 +109,7 @@ describeWithPostgres('one scheduled time', () => {
     expect((await readAll(scratch)).filter(({ bytes }) => bytes.length > 0)).toEqual([]);
   }
 
-  test('running a scheduled backup again returns the same backup, whatever reason is given', async () => {
+  test('repeating a backup for the same scheduled time returns the first one, whatever --reason says', async () => {
     const first = await backup('again');
     const second = await fixture.run(['backup', '--slot', 'again', '--reason', 'pre-upgrade']);
     expect(first.json).toMatchObject({ code: 'SEALED' });

@@ -35,7 +35,7 @@ test('a Step Functions execution gets a valid name with the node, scheduled time
   expect(longest).toMatch(/^[\w.-]{1,80}$/);
 });
 
-test('a backup lock held by a Step Functions execution is recognized by its ARN', () => {
+test('a Step Functions execution’s ARN is told apart from the id of a local backup process', () => {
   expect(isExecutionArn('arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-a_Backup:x')).toBe(true);
   expect(isExecutionArn('arn:aws-us-gov:states:us-gov-west-1:111111111111:execution:m:x')).toBe(true);
   expect(isExecutionArn('host/boot/pid:[4026531836]/7/123/nonce')).toBe(false);

@@ -89,7 +89,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('a deployed first-release vault, without KMS aliases, is not mistaken for a deleted stack’s', async () => {
+  test('the first release’s stack, which has no KMS aliases, is recognized as still deployed', async () => {
     const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
       nextToken === undefined
         ? { stateMachines: [], nextToken: 'more' }
@@ -101,7 +101,7 @@ describe('retained resources in a deployed network', () => {
     expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
-  test('a leftover secret is refused, with a fix, if the new stack cannot use its KMS key', async () => {
+  test('a deleted stack’s secret is refused, with a fix, if the new stack cannot use its KMS key', async () => {
     const remedy = expect.stringContaining(`update-secret --secret-id ${SECRET.Name} --kms-key-id ${keyNumber(5)}`);
     const refused = { name: 'RetainedUnusable', remedy };
     await expect(findRetainedSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);

@@ -37,7 +37,7 @@ test('AWS runs restore tests for nodes with databases in RDS', () => {
   expect(drilled({})).toEqual([['in-rds', true]]);
 });
 
-test('with the `open` setting, AWS restore tests also cover nodes that ECS tasks dump', () => {
+test('AWS restore tests also cover nodes that ECS tasks dump, if allowed to decrypt backups', () => {
   expect(drilled({ open: true })).toEqual([
     ['in-rds', true],
     ['in-tasks', false],

@@ -28,7 +28,7 @@ const named = (nodes: readonly object[]) =>
   groupNodesIntoStacks(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
 
 describe('grouping nodes into stacks', () => {
-  test('a small network is deployed as one group of nodes', () => {
+  test('the nodes of a small network are deployed in one stack', () => {
     expect(named([node('a'), node('b')])).toEqual([['a', 'b']]);
   });
 

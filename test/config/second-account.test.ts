@@ -21,7 +21,7 @@ const createConfig = (account: string, region: string) =>
     ],
   });
 
-test('the recovery config for the second AWS account names no key of the first', () => {
+test('the config for recovering in the second AWS account names no KMS key of the first', () => {
   expect(moveToSecondAccount(createConfig('222222222222', 'eu-central-1'))).toEqual({
     aws: { account: '222222222222', region: 'eu-central-1' },
     signing: { kms: 'arn:aws:kms:eu-central-1:222222222222:alias/ledgerhold-acme_Signing' },
@@ -37,7 +37,7 @@ test('no recovery config is made if the off-site vault is in the same account an
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-central-1'))).toBeUndefined();
 });
 
-test('a recovery config lists secrets and VPCs as values to replace', () => {
+test('the config for recovering in another Region lists secrets and VPCs as values to replace', () => {
   expect(listRegionalValues(createConfig('222222222222', 'eu-west-1'))).toEqual([
     'nodes[0].components.participant.postgres.url',
     'nodes[0].vpc',

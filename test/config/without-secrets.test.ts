@@ -43,7 +43,7 @@ test.each([
   expect([omitted, text.includes('hunter2')]).toEqual([[], false]);
 });
 
-test('the config stored with backups keeps an alarm receiver only if its address is a secret reference', () => {
+test('the config stored with backups omits notification URLs and commands, but keeps references to secrets', () => {
   const notify = `notify:
   slack: { url: 'https://chat.example.org/hunter2' }
   deadMansSwitch: { url: 'https://ping.example.org/hunter2' }

@@ -84,7 +84,7 @@ function testPuts(the: () => DestinationUnderTest): void {
     expect((await the().held(`put/${size}`))?.equals(bytes)).toBe(true);
   });
 
-  test('an object with inline bytes is stored without opening a source stream', async () => {
+  test('a document held in memory is uploaded to a consortium member unchanged', async () => {
     const bytes = toBytes('a document');
     const item: Deliverable = { ...buildItem('put/document', bytes), kind: 'document', bytes };
     // A folder destination still requests the body, so the caller must supply it.

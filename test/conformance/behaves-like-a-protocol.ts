@@ -69,7 +69,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     // A ledger may have no databases at all.
     if (sampled.length === 0) return;
 
-    test.each(sampled)('a valid %s database yields every counter that the consistency rules compare', (role, facts) => {
+    test.each(sampled)('a valid %s database yields every ledger offset needed to verify the backup order', (role, facts) => {
       const reading = protocol.positions.read(role, facts);
       expect(reading).toMatchObject({ status: 'known', role });
       const has = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];

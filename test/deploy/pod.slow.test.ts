@@ -103,7 +103,7 @@ function defineTests() {
     });
   });
 
-  test('a restarted `serve` pod finds the same state folder', async () => {
+  test('a restarted `serve` pod reuses its state folder on the PVC', async () => {
     await serveUntilRestorable();
     expect((await listClaim()).filter((name) => name.startsWith('acme-'))).toHaveLength(1);
   });

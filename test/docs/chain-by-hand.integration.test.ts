@@ -69,7 +69,7 @@ describe('the manual procedures in the docs', () => {
     await expect(check(stranger)).rejects.toThrow();
   });
 
-  test('the documented steps sort exported chain files by block number', async () => {
+  test('the documented steps sort files of exported blocks by block number', async () => {
     await using it = await delivered();
     const { stdout } = await pasted('protocols/ethereum.md', 'sort -n', join(it.cwd, 'vault/chain/consortium'));
     const files = stdout.trim().split('\n');

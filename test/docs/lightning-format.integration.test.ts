@@ -9,7 +9,7 @@ import { createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
-test('a Lightning vault entry can be verified by hand, as documented', async () => {
+test('Lightning database changes in the vault can be verified with openssl, as documented', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-entry-'));
   try {
     const page = readFileSync(join(import.meta.dirname, '../../spec/formats/lightning-vault-v1.md'), 'utf8');

@@ -191,7 +191,7 @@ test('the Lightning guide’s commands restore a node from changes queued while 
   second.close();
 });
 
-test('the Lightning guide’s commands back up the secret and recovery file, and restore them without the config', async () => {
+test('the Lightning guide backs up hsm_secret and emergency.recover, and restores them without the config', async () => {
   const secret = randomBytes(32);
   const recovery = randomBytes(700);
   const plugin = join(ROOT, 'dist/ledgerhold-lightning-plugin.js');

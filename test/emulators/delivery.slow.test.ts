@@ -80,7 +80,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     for (const member of ['bank-d', 'bank-e']) expect(await fixture.lacking(member)).toEqual([]);
   });
 
-  test('a member’s bucket with the wrong policy gets no files, and the error says what it allows', async () => {
+  test('a consortium member’s bucket with too open a policy gets no files, and the error says what it allows', async () => {
     await fixture.join('bank-f', { policy: false });
     expect(await fixture.deliver()).toEqual({ status: 'SUCCEEDED' });
     const { state, check } = (await fixture.member('bank-f')) ?? {};

@@ -147,7 +147,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(second).toMatchObject({ status: 2, stderr: expect.stringContaining('-- --stop') });
     });
 
-    test('the AWS demo’s scheduled Lambda stores a report whose integrity check passes', async () => {
+    test('the AWS demo’s scheduled Lambda stores an audit report that finds the backups intact', async () => {
       const schedule = (await listSchedules({ connection })).find(({ Target }) => Target.Input === '{"last":"day"}');
       const answer = await new LambdaClient(connection).send(
         new InvokeCommand({ FunctionName: schedule?.Target.Arn, Payload: schedule?.Target.Input ?? '' }),

@@ -20,7 +20,7 @@ describe('the repository', () => {
     expect(odd.map(([path]) => path)).toEqual([]);
   });
 
-  test('the lock file has every platform’s packages, which npm ci requires', () => {
+  test('package-lock.json has every platform’s packages, which npm ci requires', () => {
     const packages = locked();
     const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
       Object.keys(optionalDependencies).filter(

@@ -47,7 +47,7 @@ describe('a network’s stacks', () => {
     small?.hasResourceProperties('AWS::S3::Bucket', { Tags: Match.arrayWith(tags) });
   });
 
-  test('only a stack’s state machine and keys have fixed names', () => {
+  test('only a stack’s state machine and KMS aliases have fixed names', () => {
     small?.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: 'ledgerhold-acme_Backup' });
     const named = Object.values<{ Type: string; Properties?: object }>(small?.toJSON().Resources ?? {}).filter(
       ({ Type, Properties = {} }) =>
@@ -92,7 +92,7 @@ describe('a node’s backup schedule on AWS', () => {
     template?.hasResourceProperties('AWS::SQS::Queue', { SqsManagedSseEnabled: true });
   });
 
-  test('the schedule’s input is valid for the first step once EventBridge has filled in the time', () => {
+  test('the schedule’s input is valid for the backup workflow once EventBridge has filled in the time', () => {
     const [first] = schedules();
     const { run } = JSON.parse(String(first?.Target.Input)) as { run: unknown };
     const asked = RunRequest.parse(run);

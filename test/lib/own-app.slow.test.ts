@@ -39,7 +39,7 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
-test('a CDK app built from single constructs publishes its config, and is warned of missing stacks', () => {
+test('a CDK app built from low-level constructs stores its config for the CLI, and is warned of missing stacks', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);

@@ -35,7 +35,7 @@ test('a component that no Lambda can back up is reported, with a fix', () => {
   ]);
 });
 
-test('an unreadable old signing key is reported, and retention still gets the other keys', () => {
+test('an unreadable earlier signing key gives a warning, and the other earlier keys are still deployed', () => {
   const fingerprint = 'a'.repeat(64);
   const signing = `signing: { kms: key, earlier: [missing.pem, ${fingerprint}] }\n`;
   expect(warned(signing)).toEqual([expect.stringMatching(/`signing.earlier` is ignored.*missing.pem/)]);

@@ -20,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => simulator.close());
 
 test(
-  'in random simulations of backups and failures, no answer contradicts what really happened',
+  'in random simulations of backups and failures, Ledgerhold reports nothing that is untrue',
   async () => {
     const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');

@@ -27,7 +27,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(state, { recursive: true }));
 
-test('a verification checkpoint applies only to its own vault and signing key', async () => {
+test('saved verification progress is reused only for the same vault and signing key', async () => {
   expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toBeUndefined();
   await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);
   expect(await createSignedCheckpointStore(state, VAULT, signer).read()).toEqual(checkpoint);
@@ -39,7 +39,7 @@ test.each([
   ['was edited', (text: string) => text.replace('"objects":1', '"objects":2')],
   ['is cut', (text: string) => text.slice(0, -9)],
   ['is of a later format', (text: string) => text.replace('checkpoint/1', 'checkpoint/2')],
-])('a verification checkpoint that %s counts as absent', async (_, change) => {
+])('a file of saved verification progress is ignored if it %s', async (_, change) => {
   await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);
   const file = join(state, 'checkpoints', readdirSync(join(state, 'checkpoints'))[0] ?? '');
   writeFileSync(file, change(readFileSync(file, 'utf8')));

@@ -53,7 +53,7 @@ async function mountNtfs(folder: string): Promise<(() => Promise<unknown>) | und
   }
 }
 
-test('a disk that forbids colons in names is refused, for a vault and for a member', async () => {
+test('a disk that forbids colons in names is refused, for a vault and for a consortium member’s copy', async () => {
   const folder = join(home, 'windows');
   await mkdir(folder);
   const unmount = await mountNtfs(folder);

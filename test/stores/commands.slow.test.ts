@@ -58,7 +58,7 @@ async function succeed(...args: string[]): Promise<string> {
     );
   });
 
-  test('a member’s S3 server uses its own credentials, and doctor flags never-expiring versions', async () => {
+  test('a consortium member’s S3 server has its own credentials; doctor flags object versions that never expire', async () => {
     const { s3 } = await start('MinIO');
     const secretAccessKey = (await readFile(s3?.credentials?.secretAccessKey.file ?? '', 'utf8')).trim();
     const client = createS3Client({

@@ -27,7 +27,7 @@ test.each([
   ['a rule that deletes them', withRule({ daysSinceNoncurrentTime: 30, matchesPrefix: ['acme/'] }), false],
   ['no versions', {}, false],
   ['settings that we may not read', undefined, false],
-])('the check for never-expiring versions handles a Google Cloud bucket with %s', async (_, bucket, expected) => {
+])('whether old object versions ever expire is determined for a Google Cloud bucket with %s', async (_, bucket, expected) => {
   const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
   expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
 });
@@ -40,7 +40,7 @@ test.each([
   ['a recent one', getVersion(10), false],
   ['an old blob', `${getVersion(100)}<IsCurrentVersion>true</IsCurrentVersion>`, false],
   ['no versions', '', false],
-])('the check for never-expiring versions handles an Azure container with %s', async (_, version, expected) => {
+])('whether old blob versions ever expire is determined for an Azure container with %s', async (_, version, expected) => {
   const credentials = { accountKey: { env: 'KEY' } };
   const getLocation = (server: string) => ({
     azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },

@@ -138,7 +138,7 @@ describe('sign-in is refused', () => {
     expect(await getStatus(callback, {}, { cookie })).toBe(400);
   });
 
-  test('sign-in is refused without a role', async () => {
+  test('console sign-in is refused for a user who is neither a viewer nor an operator', async () => {
     const { signIn, getStatus } = await startConsole();
     expect(await (await signIn('stranger')).text()).toContain('stranger@example.test is neither a viewer nor');
     expect(await getStatus('api/state')).toBe(401);

@@ -35,7 +35,7 @@ describe('the check of a member’s bucket', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('a member’s bucket with default Object Lock passes the check, unless objects can be overwritten', async () => {
+  test('a consortium member’s bucket with default Object Lock is accepted, unless it allows overwrites', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await check()).toEqual([]);
     fixture.fake.memory.allows = () => true;
@@ -56,14 +56,14 @@ describe('the check of a member’s bucket', () => {
       ({ operation, key }) => operation === 'CreateMultipartUpload' && key.startsWith(PREFIX.slice(0, -1)),
       'WIDE_OPEN',
     ],
-  ])('the bucket check reports a bucket that lets us %s', async (_, hole, name) => {
+  ])('checking a consortium member’s bucket reports a policy that lets us %s', async (_, hole, name) => {
     allowing(hole);
     const faults = await check();
     expect(faults).toMatchObject([{ name, remedy: expect.stringContaining('members policy') }]);
     expect([...fixture.fake.memory.objects.keys()].filter((key) => !key.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('the check of a member’s bucket tries a server-side copy, and reports a refusal', async () => {
+  test('checking a consortium member’s bucket tries a server-side copy, and reports a refusal', async () => {
     const copying = { source: fixture.source };
     expect(await check(copying)).toEqual([]);
     expect(fixture.seen('CompleteMultipartUpload')).toEqual([]);
@@ -85,7 +85,7 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'the bucket check stops without a retry when aborted at %s',
+    'checking a consortium member’s bucket stops without a retry when aborted at %s',
     async (operation) => {
       const end = new AbortController();
       const reason = new Error('Ctrl-C');
@@ -97,7 +97,7 @@ describe('the check of a member’s bucket', () => {
     },
   );
 
-  test('the bucket permission check counts only HTTP 403 as access denied', async () => {
+  test('only HTTP 403 proves that a consortium member’s bucket denies us deletion', async () => {
     fixture.fake.plan('DeleteObject', { status: 405, code: 'MethodNotAllowed' });
     expect(await check()).toMatchObject([{ name: 'DELETABLE', message: expect.stringContaining('HTTP 405') }]);
   });
@@ -117,7 +117,7 @@ describe('the check of a member’s bucket', () => {
       'ANOTHER_KEY',
     ],
     ['that encrypts not at all', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
-  ])('the bucket check reports a bucket %s', async (_, harm, name) => {
+  ])('a consortium member’s setup is reported as faulty with a bucket %s', async (_, harm, name) => {
     harm();
     expect(await names()).toEqual([name]);
   });
@@ -127,12 +127,12 @@ describe('the check of a member’s bucket', () => {
     [{ bucket: 'bank.a' }, 'BAD_NAME'],
     [{ bucket: '169.254.169.254' }, 'BAD_NAME'],
     [{ kmsKey: 'arn:aws:kms:eu-central-1:999999999999:key/ours' }, 'ANOTHER_KEY'],
-  ])('the bucket check rejects the invalid destination %j without a request', async (more, name) => {
+  ])('a consortium member’s invalid bucket settings %j are rejected without a request', async (more, name) => {
     expect(await names(more)).toEqual([name]);
     expect(fixture.fake.log).toEqual([]);
   });
 
-  test('a bucket that reports no encryption passes the check only if the operator allows it', async () => {
+  test('a consortium member’s non-AWS bucket may report no encryption, but not an unexpected KMS key', async () => {
     fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
     fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
@@ -141,19 +141,19 @@ describe('the check of a member’s bucket', () => {
   });
 
   test.each(['PutObject', 'DeleteObject', 'CreateMultipartUpload'] as const)(
-    'the bucket check gives no verdict if the server is unreachable (%s)',
+    'a consortium member’s bucket is reported as unavailable, not misconfigured, if S3 keeps throttling %s',
     async (operation) => {
       fixture.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
       await expect(check()).rejects.toMatchObject({ name: 'MemberUnavailable' });
     },
   );
 
-  test('the bucket check does not blame the bucket’s owner if our own credentials are refused', async () => {
+  test('a consortium member is not blamed if our own credentials expire while we check its bucket', async () => {
     fixture.fake.plan('DeleteObject', { status: 403, code: 'ExpiredToken' });
     await expect(check()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });
 
-  test('the bucket check sends the expected bucket owner with every request', async () => {
+  test('every request that checks a consortium member’s bucket names the expected bucket owner', async () => {
     await check();
     expect(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).toEqual(
       fixture.fake.log.map(() => OWNER),
@@ -198,7 +198,7 @@ describe('a bucket that passed an earlier check', () => {
   beforeEach(async () => void (await check()));
   const again = () => check({ wasSound: true });
 
-  test('a bucket passes the check again while the first check’s test object is still there', async () => {
+  test('a consortium member’s bucket is accepted again while our earlier test object is still in it', async () => {
     expect(await again()).toEqual([]);
     expect(await again()).toEqual([]);
   });
@@ -236,7 +236,7 @@ describe('a bucket that passed an earlier check', () => {
   });
 });
 
-test('a versioned bucket passes the check on a server whose policies cannot forbid overwrites', async () => {
+test('a consortium member’s non-AWS bucket that allows overwrites is accepted only if it is versioned', async () => {
   allowing(({ operation, key }) => operation === 'PutObject' && key.startsWith(PREFIX));
   expect(await names({ otherServer: true })).toEqual([]);
   const s3 = fixture.fake.memory.answer;

@@ -100,7 +100,7 @@ describe('the session of a delivery', () => {
     );
   });
 
-  test('the upload session may list the vault, since S3 otherwise hides that an object is missing', async () => {
+  test('the AWS session for uploads to a consortium member may list our vault, to detect missing objects', async () => {
     expect(await allows(session, 's3:ListBucket', 'arn:aws:s3:::vault', {}, US)).toBe(true);
     expect(
       await allows(
@@ -113,7 +113,7 @@ describe('the session of a delivery', () => {
     ).toBe(false);
   });
 
-  test('the upload session may use the recipient’s and the vault’s KMS keys only through S3', async () => {
+  test('the AWS session for uploads to a consortium member may use its KMS key and ours only through S3', async () => {
     const through = (region: string) => ({ 'kms:ViaService': `s3.${region}.amazonaws.com` });
     expect(await allows(session, 'kms:GenerateDataKey', KEY, through('eu-central-1'))).toBe(true);
     expect(await allows(session, 'kms:Decrypt', KEY, through('eu-central-1'))).toBe(true);
@@ -123,7 +123,7 @@ describe('the session of a delivery', () => {
     expect(await allows(session, 'kms:Sign', KEY, through('eu-central-1'))).toBe(false);
   });
 
-  test('the upload session can use KMS keys in AWS China, where the domain differs', async () => {
+  test('the AWS session for uploads to a consortium member can use KMS keys under AWS China’s domain', async () => {
     const china = { ...session, region: 'cn-north-1' };
     for (const domain of ['amazonaws.com', 'amazonaws.com.cn']) {
       const through = { 'kms:ViaService': `s3.cn-north-1.${domain}` };
@@ -131,7 +131,7 @@ describe('the session of a delivery', () => {
     }
   });
 
-  test('the AWS session that checks a bucket may try forbidden actions only on test objects', async () => {
+  test('the AWS session that tests a consortium member’s bucket policy can delete only test objects', async () => {
     expect(await allows(checking, 's3:DeleteObject', CANARY)).toBe(true);
     expect(await allows(checking, 's3:PutObject', OUTSIDE)).toBe(true);
     expect(await allows(checking, 's3:DeleteObject', bucket('ledgerhold/acme/bank-a/chain/x'))).toBe(false);

@@ -264,11 +264,11 @@ if (binary === undefined) {
 
     // That the policy keeps us from overwriting is not shown here: no server that can be had knows `s3:if-none-match`,
     // nor the condition of a copy. The fake over HTTP and the simulation of IAM show it.
-    test('the bucket check accepts versioning if the server has no conditional writes', async () => {
+    test('a consortium member’s versioned bucket is accepted on a server without conditional writes', async () => {
       expect(await fixture.destination('bank-b', { copies: false }).check()).toEqual([]);
     });
 
-    test('the bucket check reports buckets that let us delete or write anywhere', async () => {
+    test('a consortium member’s bucket is reported if it lets us overwrite, delete and write anywhere', async () => {
       const { client, account } = fixture.members['bank-c'];
       const bucket = 'bank-c-open';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));

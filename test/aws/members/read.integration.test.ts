@@ -31,13 +31,13 @@ test('a denied S3 read returns nothing; a permission probe tells missing from fo
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
 });
 
-test('read permission on a bucket is probed with a test object, repeatably', async () => {
+test('read access to a consortium member’s bucket is probed with a test object, repeatably', async () => {
   expect([await mayRead(), await mayRead()]).toEqual([true, true]);
   expect(new Set(fixture.fake.log.map(({ key }) => key.startsWith(`${PREFIX}canary/`)))).toEqual(new Set([true]));
   expect(new Set(fixture.fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner'])).size).toBe(1);
 });
 
-test('a bucket’s permission test object is not accepted as ours if its content differs', async () => {
+test('a consortium member’s bucket does not count as readable if our test object comes back changed', async () => {
   await mayRead();
   const [key = ''] = fixture.fake.log.map((request) => request.key);
   fixture.lay(key, Buffer.from('other words'));

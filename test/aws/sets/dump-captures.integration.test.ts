@@ -265,7 +265,7 @@ describe('finishing a dump task', () => {
     await expect(finish()).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('collecting a dump task’s result rejects a handle that belongs to no started task', async () => {
+  test('asking for the result of an ECS dump task that was never started fails', async () => {
     const trackers = combineCaptureTrackers({
       dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }),
     });

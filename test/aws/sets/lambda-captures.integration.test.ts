@@ -124,7 +124,7 @@ describe('backing up a component in a Lambda', () => {
     });
   });
 
-  test('a Lambda rejects a job handle that belongs to no started backup', async () => {
+  test('asking for the result of a Lambda backup that was never started fails', async () => {
     await expect(combineCaptureTrackers(trackers).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a component that is backed up outside AWS keeps its description, but gets no Lambda backup code', () => {
+  test('a Lambda knows only the kind and address of a database that is backed up outside AWS', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();

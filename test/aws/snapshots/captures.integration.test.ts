@@ -288,7 +288,7 @@ describe('evidence that an earlier snapshot came first', () => {
     return EndReceipt.parse({ ...half, ...captured });
   }
 
-  test('an RDS snapshot counts as finished before the next one if RDS reports it available', async () => {
+  test('the next database’s backup may start once RDS reports the previous snapshot as available', async () => {
     const receipt = await predecessor();
     await expect(ends().attest(receipt)).resolves.toBeUndefined();
     expect(rds.log.at(-1)).toMatchObject({ action: 'DescribeDBSnapshots', params: { DBSnapshotIdentifier: ID } });
@@ -298,13 +298,13 @@ describe('evidence that an earlier snapshot came first', () => {
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
     ['in a status that nobody knows', () => turned('napping')],
-  ])('an RDS snapshot that is %s does not count as finished before the next one starts', async (_, damage) => {
+  ])('the next database’s backup may not start if the previous RDS snapshot is %s', async (_, damage) => {
     const receipt = await predecessor();
     damage();
     await expect(ends().attest(receipt)).rejects.toBeInstanceOf(PredecessorNotEnded);
   });
 
-  test('the snapshot order check rejects a record that was altered or belongs to another backup', async () => {
+  test('an RDS snapshot’s metadata in the vault is rejected if it was altered or is from another backup', async () => {
     const receipt = await predecessor();
     const key = `${order.prefix}participant.snapshot.json`;
     const { value } = (await readDocument(vault, key, SnapshotReference)) ?? {};

@@ -187,17 +187,17 @@ describe('checking an EC2 volume before the writers stop', () => {
       readyWithin: 60,
     });
 
-  test('the volume check passes an attached volume', async () => {
+  test('an attached EBS volume is accepted for backup, without taking a snapshot', async () => {
     const { ec2 } = fixture();
     await look(ec2, PARTICIPANT);
     expect(ec2.snapshots.size).toBe(0);
   });
 
-  test('the volume check refuses a volume that does not exist', async () => {
+  test('an EBS volume that does not exist is refused for backup', async () => {
     await expect(look(fixture().ec2, 'vol-12345678')).rejects.toThrow(/vol-12345678' does not exist/);
   });
 
-  test('the volume check refuses a detached volume, such as the old one after a restore', async () => {
+  test('a detached EBS volume, such as the old one after a restore, is refused for backup', async () => {
     const { ec2 } = fixture();
     ec2.volumes.set(PARTICIPANT, {});
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'VolumeDetached' });
@@ -209,7 +209,7 @@ describe('checking an EC2 volume before the writers stop', () => {
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'Ec2Refused' });
   });
 
-  test('the volume check reports an instance’s boot volume', async () => {
+  test('an EBS volume to back up is reported if it is an instance’s boot volume', async () => {
     const { ec2 } = fixture();
     ec2.boot = PARTICIPANT;
     await expect(look(ec2, PARTICIPANT)).rejects.toMatchObject({ name: 'BootVolume' });

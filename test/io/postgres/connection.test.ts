@@ -59,7 +59,7 @@ describe('a database’s address', () => {
     'docker exec -e PGPASSWORD=hunter2 -i db',
     'kubectl --token=hunter2 exec -i db --',
     'ssh --password hunter2 db',
-  ])('the wrapper command %s is refused for containing a secret, which is not printed', (via) => {
+  ])('the psql wrapper command %s is refused for containing a secret, which is not printed', (via) => {
     let error = new Error('it was accepted');
     try {
       formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via });
@@ -74,7 +74,7 @@ describe('a database’s address', () => {
     'docker exec -i compass-db',
     'kubectl --context=prod exec -i POD --',
     'env DOCKER_HOST=tcp://h docker exec -i db',
-  ])('a database URL is accepted with the wrapper command %s', (via) => {
+  ])('a database URL is accepted with the psql wrapper command %s', (via) => {
     expect(formatSourceWithoutCredentials({ url: 'postgres://me@/shop', via })).toContain(via);
   });
 

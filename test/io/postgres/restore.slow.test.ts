@@ -126,7 +126,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restored).rejects.toThrow('enough');
   });
 
-  test('a restore works through a wrapper command, with no password on the command line', async () => {
+  test('a restore works through a command that wraps psql, with no password on the command line', async () => {
     const script = join(folder, 'behind.sh');
     await writeFile(script, `#!/bin/sh\nprintf '%s\\n' "$*" >> ${folder}/seen\nPATH=${server.tools}:$PATH exec "$@"\n`);
     await chmod(script, 0o755);
@@ -281,7 +281,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.end();
     });
 
-    test('only one process can hold a database’s restore lock', async () => {
+    test('only one session at a time can lock a database for a restore', async () => {
       const other = await openDatabaseServer(source(), options);
       expect([await databases.tryLock('a'), await other.tryLock('a'), await other.tryLock('b')]).toEqual([
         true,

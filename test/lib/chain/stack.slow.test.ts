@@ -47,7 +47,7 @@ function appOf(node: object, more: object = {}) {
 const { main, own, template } = appOf(chain());
 
 describe('a chain on AWS', () => {
-  test('a chain on AWS reads its nodes’ credentials from secrets, not variables, and may read no other secret', () => {
+  test('a chain’s backup on AWS takes RPC credentials only from Secrets Manager, and may read no other secret', () => {
     const { template: own } = appOf(
       chain({
         monitor: { rpc: 'http://10.0.0.5:8545', auth: { user: 'app', password: { secretsManager: USER } } },
@@ -76,7 +76,7 @@ describe('a chain on AWS', () => {
     [1, false],
     [4, true],
   ])(
-    'a chain’s AWS schedule fires hourly even if set to %i runs a day or off (%s), as settings can change',
+    'EventBridge fires hourly, and a Lambda gets the chain’s schedule (%i backups a day, enabled: %s)',
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {

@@ -191,7 +191,7 @@ describe('with resources that the app defines', () => {
       [Action].flat().includes('kms:Decrypt') ? [Resource].flat() : [],
     );
 
-  test('CDK tokens reach the functions, their policies and the published config', () => {
+  test('CDK tokens are resolved in Lambda settings, IAM policies and the config that the CLI reads', () => {
     expect(text + JSON.stringify(readResources(backup.secondVaultStack as Stack))).not.toMatch(/token-\d|-f{16}\d/);
     expect(JSON.stringify(listPolicy(/StartCapture/))).toMatch(/:db:<App[0-9A-F]{8}>/);
     expect(readPublishedConfig(template).nodes[0]).toMatchObject({
@@ -378,7 +378,7 @@ describe('past the limit of a stack', () => {
     expect(() => Template.fromStack(stack)).toThrow(/CloudFormation allows 500\. Place nodes/);
   });
 
-  test('a node placed in another stack has its state machine listed in the published config', () => {
+  test('a node placed in another stack gets its state machine there, where the CLI expects it', () => {
     const stack = new Stack(createApp(), 'WithoutEnv');
     const more = new Stack(stack.node.root as App, 'More');
     new Ledgerhold(stack, 'Backup', {

@@ -26,14 +26,14 @@ describe('the role that starts snapshot copies', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('the snapshot sharing role has a fixed, valid name that the off-site account can trust', () => {
+  test('the IAM role that shares RDS snapshots has a fixed, valid name that the off-site account can trust', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondRds"');
     const longest = NetworkName.parse('x'.repeat(40));
     expect(getSnapshotSharingRoleName(longest).length).toBeLessThanOrEqual(64);
     expect(getSecondAccountCopyRoleName(longest).length).toBeLessThanOrEqual(64);
   });
 
-  test('only one role of the main account may share snapshots, and only this deployment’s', () => {
+  test('only one IAM role of the main account may share RDS snapshots, and only this deployment’s', () => {
     const sharing = Object.entries(ours.findResources('AWS::IAM::Policy')).filter(([, policy]) =>
       /rds:Modify\w*Snapshot|rds:\*|"\*:\*"|rds:Modify\*/.test(JSON.stringify(policy)),
     );
@@ -46,7 +46,7 @@ describe('the role that starts snapshot copies', () => {
     ]);
   });
 
-  test('the snapshot sharing role cannot create, delete or copy snapshots, and reads only their metadata', () => {
+  test('the IAM role that shares RDS snapshots cannot create, delete or copy them, and reads only metadata', () => {
     expect(listActions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
       'rds:ModifyDBClusterSnapshotAttribute',
       'rds:ModifyDBSnapshotAttribute',
@@ -71,7 +71,7 @@ describe('the role that copies snapshots in the second account', () => {
   const own = listStatements(theirs, 'AWS::IAM::Policy', /SnapshotKeeper/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
-  test('the off-site snapshot copy role trusts only one role of the main account', () => {
+  test('the off-site account’s IAM role for copying RDS snapshots trusts only one role of the main account', () => {
     const [keeper] = Object.values(theirs.findResources('AWS::IAM::Role')).map(({ Properties }) =>
       flattenIntrinsics(Properties),
     );
@@ -82,7 +82,7 @@ describe('the role that copies snapshots in the second account', () => {
     });
   });
 
-  test('the snapshot copy role may copy to its own name prefix, but not delete, share, modify or restore', () => {
+  test('the off-site IAM role may copy RDS snapshots to its prefix, but not delete, share, modify or restore', () => {
     expect(listActions(own).filter((action) => action.startsWith('rds:'))).toEqual([
       'rds:AddTagsToResource',
       'rds:CopyDBClusterSnapshot',
@@ -99,7 +99,7 @@ describe('the role that copies snapshots in the second account', () => {
     ]);
   });
 
-  test('the snapshot copy role may use the source and off-site KMS keys only through RDS', () => {
+  test('the IAM role that copies snapshots may use the source and off-site KMS keys only through RDS', () => {
     const ofKeys = own.filter(({ Action }) => [Action].flat().every((action) => action.startsWith('kms:')));
     expect(ofKeys).toHaveLength(3);
     for (const { Condition } of ofKeys) {
@@ -147,7 +147,7 @@ describe('a run where there is a second vault', () => {
     expect(looking(alone)).toEqual([]);
   });
 
-  test('every backup stack is told that its backups are copied off-site', () => {
+  test('the off-site copy setting reaches the backup stack of every node', () => {
     expect(
       buildBackupProps(Config.parse({ ...BASE_CONFIG, secondVault: { s3: S3 }, nodes: [NODE, ISOLATED_NODE] })),
     ).toMatchObject([{ copiedElsewhere: true, secondVault: { bucket: 'acme-second' } }, { copiedElsewhere: true }]);

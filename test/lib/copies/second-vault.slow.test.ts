@@ -27,12 +27,12 @@ const theirs = Template.fromStack(second);
 describe('the role that fills the second vault', () => {
   const own = listStatements(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
 
-  test('the off-site copy role has a fixed, valid name that the other account can trust', () => {
+  test('the IAM role that copies the vault off-site has a fixed, valid name that the other account can trust', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondVault"');
     expect(getSecondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
   });
 
-  test('the off-site copy role may only read the main bucket, and add, read and list off-site', () => {
+  test('the IAM role that copies the vault may only read the main bucket, and add, read and list off-site', () => {
     expect(listActions(own)).toEqual([
       'kms:Decrypt',
       'kms:Decrypt',
@@ -57,7 +57,7 @@ describe('the role that fills the second vault', () => {
     ]);
   });
 
-  test('the off-site copy role may use the other account’s KMS keys only through S3, for that bucket', () => {
+  test('the IAM role that copies the vault may use off-site KMS keys only through S3, for the off-site bucket', () => {
     const [sealing] = own.filter(({ Action }) => [Action].flat().includes('kms:GenerateDataKey'));
     expect(sealing).toMatchObject({
       Resource: 'arn:aws:kms:eu-west-1:222222222222:key/*',
@@ -247,7 +247,7 @@ describe('IAM, with the policies of both accounts', () => {
     },
   );
 
-  test('the snapshot role may record an off-site copy’s location once, and change nothing else', async () => {
+  test('the IAM role that copies RDS snapshots may write only each copy’s location to the off-site bucket, once', async () => {
     const own = policyOf(listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
     const copy = { principal: COPIER, policy: own, key: 'sets/one/runs/slot/1/copies/participant.json' };
     expect(await may('s3:PutObject', once, copy)).toBe(true);

@@ -158,7 +158,7 @@ describe('the roles of a restore test', () => {
   const judge = (role: string, action: string, resource: string, context: Call['context'] = {}) =>
     iam({ role: `Drills/Steps/${role}`, action, resource, context });
 
-  test('a restore test’s roles may change and delete its temporary databases, but no others', async () => {
+  test('a restore test’s IAM roles may change and delete its temporary databases, but no others', async () => {
     for (const [role, action] of [
       ['DrillClean', 'rds:DeleteDBInstance'],
       ['DrillCheck', 'rds:ModifyDBInstance'],
@@ -172,7 +172,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillCheck', 'rds:DeleteDBInstance', copy, tag('acme'))).toBe(false);
   });
 
-  test('a restore test’s roles restore only into the isolated network', async () => {
+  test('a restore test’s IAM role may restore RDS snapshots only into the isolated VPC', async () => {
     const action = 'rds:RestoreDBInstanceFromDBSnapshot';
     expect(await judge('DrillRestore', action, copy, ask('acme'))).toBe(true);
     expect(await judge('DrillRestore', action, copy)).toBe(false);
@@ -180,7 +180,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillRestore', action, arn('subgrp', 'private'), ask('acme'))).toBe(false);
   });
 
-  test('a restore test’s roles may read everything in the vault that a restore test needs', async () => {
+  test('a restore test’s IAM roles may read everything in the vault that a restore test needs', async () => {
     const fixture = createDrillFixture();
     await fixture.seal('2026-11-01T00:00:00Z');
     await fixture.drill();
@@ -216,7 +216,7 @@ describe('the roles of a restore test', () => {
         .map(({ Action, Condition }) => [name, Action, Condition]),
     );
 
-  test('only one restore test role may decrypt dumps and node keys, and only if configured', async () => {
+  test('only one of a restore test’s IAM roles may decrypt dumps and node keys, and only if configured', async () => {
     const StringEquals = { 'kms:EncryptionContext:network': 'acme' };
     expect(decrypting({ every: '30 days', open: true })).toEqual([
       ['Drills/Steps/DrillOpen', 'kms:Decrypt', { StringEquals }],
@@ -225,7 +225,7 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillOpen', 's3:PutObject', 'arn:aws:s3:::Storage-Vault/acme/drills/one/1.json')).toBe(false);
   });
 
-  test('a restore test’s database roles can read neither secrets nor dumps', async () => {
+  test('the IAM roles that restore-test RDS snapshots can read neither secrets nor dumps', async () => {
     const secret = `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:any-AbCdEf`;
     for (const role of ['DrillBegin', 'DrillClean', 'DrillRestore', 'DrillRead', 'DrillCheck']) {
       expect(await judge(role, 'secretsmanager:GetSecretValue', secret)).toBe(false);

@@ -106,7 +106,7 @@ describe('the API of members on AWS', () => {
     });
   });
 
-  test('two members with the same id are refused', () => {
+  test('two consortium members with the same id are refused', () => {
     expect(() => appOf([member('bank-a', '222222222222'), member('bank-a', '333333333333')])).toThrow(/same id/);
   });
 

@@ -33,14 +33,14 @@ const resources = (template: unknown) =>
   plainly(indexResourcesByType(template as Parameters<typeof indexResourcesByType>[0]));
 
 describe('a member’s bucket', () => {
-  test.each(VARIANTS)('the member bucket’s construct and template are equivalent, with %s', (_what, props) => {
+  test.each(VARIANTS)('the CDK construct and CloudFormation template for a consortium member’s bucket match, with %s', (_what, props) => {
     const stack = new Stack(new App(), 'Member');
     new MemberBucket(stack, 'Destination', props);
     const printed = resources(buildMemberCloudFormation(MemberBucketSpec.parse(props)));
     expect(resources(Template.fromStack(stack).toJSON())).toEqual(printed);
   });
 
-  test('a member’s bucket is retained, private and versioned', () => {
+  test('a consortium member’s bucket is private and versioned, and outlives its stack', () => {
     expect(resources(buildMemberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({
       'AWS::S3::Bucket': {
         DeletionPolicy: 'Retain',
@@ -80,7 +80,7 @@ describe('a member’s bucket', () => {
     expect(synth((stack) => new MemberBucket(stack, 'Destination', props))).not.toThrow();
   });
 
-  test('a member’s bucket fails cdk-nag without its acknowledgements', () => {
+  test('control: cdk-nag rejects a plain S3 bucket in place of a consortium member’s bucket construct', () => {
     expect(synth((stack) => new Bucket(stack, 'Destination'))).toThrow('AwsSolutions-S10');
   });
 });

@@ -169,7 +169,7 @@ describe('identities of a deployed node', () => {
     expect([...fixture.vault.objects.keys()].filter((key) => key.endsWith('.sealed'))).toEqual([]);
   });
 
-  test('the secret keeps a node’s last exported keys while later backups contain none', async () => {
+  test('Secrets Manager keeps a node’s last exported keys while later backups contain none', async () => {
     const fixture = deployed();
     const identities = fixture.validator.says;
     await fixture.backup('s1');
@@ -244,7 +244,7 @@ describe('making backed-up identities current', () => {
     expect(current(fixture)).toBe(newest);
   });
 
-  test('updating the node keys’ secret trusts only the metadata of finished backups', async () => {
+  test('a node’s keys are not made AWSCURRENT in Secrets Manager if their backup’s metadata was altered', async () => {
     const fixture = deployed();
     const { sealManifest: sealed } = await fixture.backup('s1');
     const { manifest, seq } = sealed as { manifest: never; seq: never };

@@ -148,7 +148,7 @@ describe('a backup step’s Lambda', () => {
 describe('the secret of a node', () => {
   const arn = () => Stack.of(backup).resolve(backup.identities.arns)[0];
 
-  test('a node’s secret begins with a placeholder, has a key of its own, and outlives the stack', () => {
+  test('the secret for a node’s identities starts as a placeholder, has its own KMS key, and outlives the stack', () => {
     template.hasResource('AWS::SecretsManager::Secret', {
       DeletionPolicy: 'RetainExceptOnCreate',
       Properties: Match.objectLike({
@@ -159,7 +159,7 @@ describe('the secret of a node', () => {
     });
   });
 
-  test('a node’s secret is written by one role, which may use its key only through Secrets Manager', () => {
+  test('one IAM role writes a node’s identities secret, and may use its KMS key only through Secrets Manager', () => {
     const own = statements('StartCapture').filter(({ Resource }) => JSON.stringify(Resource) === JSON.stringify(arn()));
     expect(own.map(({ Action }) => Action)).toEqual([
       ['secretsmanager:PutSecretValue', 'secretsmanager:DescribeSecret'],
@@ -177,7 +177,7 @@ describe('the secret of a node', () => {
     });
   });
 
-  test('no role can read a node’s secret, and only one can change its current version', () => {
+  test('no IAM role can read a node’s identities secret, and only one can change its current version', () => {
     const rights = Object.values(template.findResources('AWS::IAM::Policy'))
       .flatMap(({ Properties }) => Properties.PolicyDocument.Statement as Statement[])
       .filter(({ Resource }) => JSON.stringify(Resource).includes(JSON.stringify(arn())))

@@ -79,7 +79,7 @@ describe('retention on AWS', () => {
       expect(JSON.stringify(policy.Resource)).toContain(`/acme/sets/*/${kind}/*`);
   });
 
-  test('retention on AWS gets the retention policy, and nothing about any node', () => {
+  test('the retention Lambda’s environment has the retention policy, and no node’s settings', () => {
     template.hasResourceProperties('AWS::Lambda::Function', {
       Environment: {
         Variables: { RETENTION: '{"keep":{"keepLast":6,"daily":7},"timeZone":"Europe/Zurich"}', NETWORK: 'acme' },

@@ -99,7 +99,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
   });
 });
 
-test('a member’s missing folder is reported, and is not created', async () => {
+test('a consortium member’s missing backup folder is reported, and is not created', async () => {
   const found = await createFolderDestination('/nowhere/at-all', 'acme', 'bank-a').check();
   expect(found).toMatchObject([{ name: 'NO_SUCH_FOLDER' }]);
 });
@@ -223,7 +223,7 @@ describe('a folder that is changed after its check', () => {
   });
 });
 
-test('a member’s full disk is reported to that member, and other write errors are passed on', () => {
+test('a consortium member’s full disk is reported as its problem, and other write errors are passed on', () => {
   const refused = (code: string) =>
     new VaultUnavailable('v', 'shorten `retention`', { cause: Object.assign(new Error(code), { code }) });
   for (const code of ['ENOSPC', 'EDQUOT']) {

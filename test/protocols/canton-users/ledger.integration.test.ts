@@ -205,7 +205,7 @@ describe('the deduplication of a restored participant', () => {
     participant.state.namesAll = false;
   });
 
-  test('`restore await-dedup` allows commands once synchronizer time passes stop time plus tolerance', async () => {
+  test('a restored participant may take commands once synchronizer time passes its stop time plus a margin', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('`restore await-dedup` keeps waiting, and shows only the time that is not reached yet', async () => {
+  test('the wait for safe command deduplication after a restore shows only the time not yet reached', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
   });
 
-  test('`restore await-dedup` reports "unknown" before Canton 3.6, which does not expose its progress', async () => {
+  test('whether command deduplication is safe after a restore is reported as unknown before Canton 3.6', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);

@@ -28,14 +28,14 @@ describe('commands are safe again after two waits', () => {
   const reached = (id: string, tables: Readonly<Record<string, FactRow[]>>) =>
     deduplicationWaits.find((each) => each.id === id)?.readProgress(facts(tables));
 
-  test('the check after a restore reads how far the ledger has processed each synchronizer’s events', () => {
+  test('a restored participant’s progress on each synchronizer is read from its ledger end’s record time', () => {
     const rows = [{ synchronizer_id: '3', record_time: '1795245949660855' }];
     expect(reached('events-processed', { lapi_ledger_end_synchronizer_index: rows })).toEqual([
       { source: 'synchronizer 3 of the ledger', value: '1795245949660855' },
     ]);
   });
 
-  test('the check after a restore takes event times from the newest physical synchronizer', () => {
+  test('a restored Canton node’s latest event time is taken from the newest physical synchronizer', () => {
     const found = reached('later-timestamp', {
       common_static_strings: [old, current, other].map((string, id) => ({ id: String(id), string })),
       common_sequenced_events: ['7', '9', '5'].map((ts, index) => ({ physical_synchronizer_idx: String(index), ts })),

@@ -59,7 +59,7 @@ whenRecorded(
       expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });
 
-    test('an empty validator database is unverified as an app’s, and refused as a participant’s', async () => {
+    test('an empty Splice database is unverified as a validator app’s, and refused as a participant’s', async () => {
       const facts = await factsOf('validator-splice-0.4.15-EMPTY.dump', splice);
       expect(splice.positions.read('validator-app', facts)).toMatchObject({ status: 'unknown' });
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });

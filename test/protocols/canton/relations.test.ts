@@ -130,7 +130,7 @@ describe('the recorded sequencer', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('a sequencer dump matches older metadata without a member list, but not a different list', () => {
+  test('a sequencer dump matches backup metadata that lists no synchronizer members, but not different ones', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

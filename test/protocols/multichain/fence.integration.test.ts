@@ -116,7 +116,7 @@ nodes:
     expect(fresh?.wallet.size).toBe(1);
   });
 
-  test('a restore sends no password to an address that is only in the vault, not in the config', async () => {
+  test('a MultiChain restore sends no RPC password to the old node’s URL unless the config names it', async () => {
     const { origin } = master ?? { origin: '' };
     await stop(master);
     const headers: IncomingHttpHeaders[] = [];
@@ -332,7 +332,7 @@ nodes:
     expect(await applySecond('--fenced')).toMatchObject({ code: 'RESTORED' });
   });
 
-  test('a restore is refused if the backup lacks keys that the node must have, and names them', async () => {
+  test('a MultiChain restore is refused if the backup lacks keys for configured addresses, and names them', async () => {
     await stop(master);
     const [known, ...missing] = [network.keys[0], newKey(), newKey()].map((key) => key?.address ?? '');
     await config(fresh, `, addresses: [${[known, ...missing].join(', ')}]`);

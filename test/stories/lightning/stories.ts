@@ -118,7 +118,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('old', 2);
     });
 
-    test('a Lightning node with unreplicated changes needs its replica and buffer disk to start', async () => {
+    test('a Lightning node with unreplicated changes starts only with its replica and the disk that queues them', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await operator.killReplica();
@@ -181,7 +181,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a Lightning node moved without its buffer disk never buffers changes on its database’s disk', async () => {
+    test('a moved Lightning node never queues unreplicated changes on the same disk as its database', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await old.stop();
@@ -203,7 +203,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await paid;
     });
 
-    test('a Lightning restore accepts only the buffer disk that the node used last', async () => {
+    test('a Lightning restore takes unreplicated changes only from the disk where the node last queued them', async () => {
       using first = new OtherDisk();
       using second = new OtherDisk();
       await addSpool(first);

@@ -196,7 +196,7 @@ describe('a custom-format dump', () => {
     }
   });
 
-  test('the dump checker passes bytes through unchanged, and fails at the end of a truncated dump', async () => {
+  test('validating a streamed dump leaves its bytes unchanged, and fails at the end if it is truncated', async () => {
     const bytes = writeArchive(shelf);
     const seen: unknown[] = [];
     const through = createDumpTee(createDumpReader(CUSTOM, questions), ({ facts }) => seen.push(facts));

@@ -73,7 +73,7 @@ describe('what a restore will leave out', () => {
     expect(missing).toMatchObject([{ what: 'TABLE DATA places', make: 'CREATE EXTENSION postgis;' }]);
   });
 
-  test('the restore preview lists missing roles, and for a superuser those that own objects', () => {
+  test('a restore lists missing database roles in advance, including object owners if run by a superuser', () => {
     const all = [
       entry(1, 'TABLE', 'a', { owner: 'absent' }),
       entry(2, 'ACL', 'TABLE a', { section: 'none', sql: 'GRANT SELECT ON TABLE a TO "the auditor";\n', needs: [1] }),
@@ -84,14 +84,14 @@ describe('what a restore will leave out', () => {
     expect(predictOmissions(all, none, facts(false)).missing).toEqual([]);
   });
 
-  test('the restore preview never advises joining pg_database_owner, which cannot have members', () => {
+  test('a restore never advises joining pg_database_owner, which cannot have members', () => {
     const grant = { owner: 'pg_database_owner', sql: 'GRANT USAGE ON SCHEMA public TO postgres;\n' };
     const roles = ['node', 'postgres', 'pg_database_owner'];
     const lines = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
     expect(lines).toEqual({ leftOut: [], missing: [] });
   });
 
-  test('the restore preview lists SQL that recreates an object, after the roles that it needs', () => {
+  test('a restore lists the SQL for each object that it will omit, after the database roles that it needs', () => {
     const policy = 'CREATE POLICY few ON public.a FOR SELECT TO node, "the auditor" USING ((id < 5));';
     const aside = { schema: 'public', needs: [2], section: 'none' } as const;
     const all = [
@@ -112,7 +112,7 @@ COMMENT ON VIEW map IS 'x';`,
     ]);
   });
 
-  test('the restore preview lists the settings and default privileges that the user may not apply', () => {
+  test('a restore lists in advance the settings and default privileges that its user may not apply', () => {
     const statements = [
       'ALTER DATABASE old SET "DateStyle" TO \'ISO\';',
       "ALTER DATABASE old SET log_statement TO 'ddl';",
@@ -132,7 +132,7 @@ COMMENT ON VIEW map IS 'x';`,
     expect(predictOmissions([defaults], replaced, facts(true)).leftOut).toEqual([]);
   });
 
-  test('the restore preview lists objects that an ordinary user cannot reassign, and never advises superuser', () => {
+  test('a restore lists in advance the owners that an ordinary user cannot set, and never advises superuser', () => {
     const all = [entry(1, 'TABLE', 'a', { owner: 'ledger' }), entry(2, 'VIEW', 'b', { owner: 'postgres' })];
     const { leftOut } = predictOmissions(all, none, facts(false, ['node', 'ledger', 'postgres']));
     expect(leftOut.map(({ what, make }) => `${what}: ${make}`)).toEqual([

@@ -86,7 +86,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     isolated.restore(name, CUSTOM_DUMP, () => splitIntoChunks(dump, 9999), options);
 
   test.each(Object.entries(BROKEN))(
-    'a dump with a rejected object is restored with all rows, but fails a restore test: %s',
+    'a dump with an object that PostgreSQL rejects restores all rows, but fails a restore test: %s',
     async (name, [sql, what]) => {
       const dump = await dumpNewDatabase(name, sql);
       const leftOut = await restore(`${name}_copy`, dump);

@@ -60,12 +60,12 @@ test('a pgBackRest backup that someone else took is kept, with all that it depen
   expect(await listLabels()).toEqual(['F1', 'I1', 'I2', 'F2']);
 });
 
-test('a pgBackRest incremental backup does not count as ready once its full backup has expired', async () => {
+test('a pgBackRest incremental backup does not count as restorable once its full backup has expired', async () => {
   const { snapshots } = await createRepository({ I1: ['F1'], F2: [] });
   expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, true]);
 });
 
-test('pgBackRest backups do not count as ready if only the folders of their full backup are left', async () => {
+test('pgBackRest backups do not count as restorable if only the folders of their full backup are left', async () => {
   await writeFile(join(folder, 'emptied-F1'), '');
   const { snapshots } = await createRepository(CHAINS);
   expect(snapshots.map(({ isReady }) => isReady)).toEqual([false, false, false, true]);
@@ -87,7 +87,7 @@ test('an unmounted pgBackRest repository gives an error, not an empty list of ba
   await expect(janitor.list('bank')).rejects.toThrow(/missing stanza path/);
 });
 
-test('a pgBackRest backup is refused if it ends outside the WAL that the server wrote meanwhile', () => {
+test('a pgBackRest backup is refused if its stop LSN shows that it was taken from a copy of the server', () => {
   const check = (stop: string) => () => assertBackupWithinLog('db', { lsn: { start: null, stop } }, '0/1F00000', '1/0');
   expect(check('0/2000100')).not.toThrow();
   expect(check('0/1000100')).toThrow(/a copy of the server/);

@@ -67,7 +67,7 @@ describe('a block rebuilt from its JSON', () => {
     ['of legacy IBFT', { seal: buildIbftSeal() }],
     ['of QBFT', { seal: buildQbftSeal() }],
     ['of IBFT 2', { seal: buildIbft2Seal() }],
-  ])('%s encodes to the same bytes as in a chain file', async (_, block) => {
+  ])('%s is rebuilt from JSON to its original RLP bytes', async (_, block) => {
     // Not the first block of a chain: a genesis is hashed in a way of its own.
     const [, shown] = await shownOf((await buildToyChain([{}, block])).blocks);
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));

@@ -97,7 +97,7 @@ describe('agreeing with the validators on the last block to export', () => {
     await expect(stalled).rejects.toMatchObject({ name: 'ConsensusStalled', message });
   });
 
-  test('an export source that lags behind the backups is not mistaken for a stalled chain', async () => {
+  test('a node with fewer blocks than are already backed up is reported as behind, not as a stalled chain', async () => {
     await expect(findHighestAgreedBlock(101, 1e9, asked(node('m', 100), [node('a', 200)]))).rejects.toMatchObject({
       name: 'NodeBehind',
     });

@@ -137,7 +137,7 @@ describe('the genesis to import with', () => {
 describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
-  test('converting a legacy IBFT genesis gives the one that restored the real network, or an equivalent', () => {
+  test('a converted legacy IBFT genesis has the settings with which a real GoQuorum network was restored', () => {
     const { genesis, changed } = convertLegacyIstanbulGenesisForImport(json('genesis.json'));
     const {
       requesttimeoutseconds: _,
