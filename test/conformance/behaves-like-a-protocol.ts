@@ -69,13 +69,16 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     // A ledger may have no databases at all.
     if (sampled.length === 0) return;
 
-    test.each(sampled)('a valid %s database yields every ledger offset needed to verify the backup order', (role, facts) => {
-      const reading = protocol.positions.read(role, facts);
-      expect(reading).toMatchObject({ status: 'known', role });
-      const has = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];
-      const sides = protocol.laws.flatMap(({ lower, upper }) => [lower, upper]).filter((side) => side.role === role);
-      for (const { counter } of sides) expect(has).toContain(counter);
-    });
+    test.each(sampled)(
+      'a valid %s database yields every ledger offset needed to verify the backup order',
+      (role, facts) => {
+        const reading = protocol.positions.read(role, facts);
+        expect(reading).toMatchObject({ status: 'known', role });
+        const has = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];
+        const sides = protocol.laws.flatMap(({ lower, upper }) => [lower, upper]).filter((side) => side.role === role);
+        for (const { counter } of sides) expect(has).toContain(counter);
+      },
+    );
 
     test.each(sampled)('a valid %s database is not mistaken for another kind of component', (role, facts) => {
       for (const other of declared.filter((each) => each !== role)) {

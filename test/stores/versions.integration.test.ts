@@ -27,10 +27,13 @@ test.each([
   ['a rule that deletes them', withRule({ daysSinceNoncurrentTime: 30, matchesPrefix: ['acme/'] }), false],
   ['no versions', {}, false],
   ['settings that we may not read', undefined, false],
-])('whether old object versions ever expire is determined for a Google Cloud bucket with %s', async (_, bucket, expected) => {
-  const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
-  expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
-});
+])(
+  'whether old object versions ever expire is determined for a Google Cloud bucket with %s',
+  async (_, bucket, expected) => {
+    const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
+    expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
+  },
+);
 
 const getVersion = (days: number) =>
   `<VersionId>${new Date(Date.now() - days * 86_400_000).toISOString().replace('Z', '1234Z')}</VersionId>`;
@@ -40,12 +43,15 @@ test.each([
   ['a recent one', getVersion(10), false],
   ['an old blob', `${getVersion(100)}<IsCurrentVersion>true</IsCurrentVersion>`, false],
   ['no versions', '', false],
-])('whether old blob versions ever expire is determined for an Azure container with %s', async (_, version, expected) => {
-  const credentials = { accountKey: { env: 'KEY' } };
-  const getLocation = (server: string) => ({
-    azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },
-  });
-  const blob = `<Blob><Name>sets/a</Name>${version}<Properties><Content-Length>1</Content-Length></Properties></Blob>`;
-  const listing = `<EnumerationResults><Blobs>${blob}</Blobs></EnumerationResults>`;
-  expect(await hasEndlessVersions(getLocation, 'application/xml', listing)).toBe(expected);
-});
+])(
+  'whether old blob versions ever expire is determined for an Azure container with %s',
+  async (_, version, expected) => {
+    const credentials = { accountKey: { env: 'KEY' } };
+    const getLocation = (server: string) => ({
+      azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },
+    });
+    const blob = `<Blob><Name>sets/a</Name>${version}<Properties><Content-Length>1</Content-Length></Properties></Blob>`;
+    const listing = `<EnumerationResults><Blobs>${blob}</Blobs></EnumerationResults>`;
+    expect(await hasEndlessVersions(getLocation, 'application/xml', listing)).toBe(expected);
+  },
+);

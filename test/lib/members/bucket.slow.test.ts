@@ -33,12 +33,15 @@ const resources = (template: unknown) =>
   plainly(indexResourcesByType(template as Parameters<typeof indexResourcesByType>[0]));
 
 describe('a member’s bucket', () => {
-  test.each(VARIANTS)('the CDK construct and CloudFormation template for a consortium member’s bucket match, with %s', (_what, props) => {
-    const stack = new Stack(new App(), 'Member');
-    new MemberBucket(stack, 'Destination', props);
-    const printed = resources(buildMemberCloudFormation(MemberBucketSpec.parse(props)));
-    expect(resources(Template.fromStack(stack).toJSON())).toEqual(printed);
-  });
+  test.each(VARIANTS)(
+    'the CDK construct and CloudFormation template for a consortium member’s bucket match, with %s',
+    (_what, props) => {
+      const stack = new Stack(new App(), 'Member');
+      new MemberBucket(stack, 'Destination', props);
+      const printed = resources(buildMemberCloudFormation(MemberBucketSpec.parse(props)));
+      expect(resources(Template.fromStack(stack).toJSON())).toEqual(printed);
+    },
+  );
 
   test('a consortium member’s bucket is private and versioned, and outlives its stack', () => {
     expect(resources(buildMemberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({

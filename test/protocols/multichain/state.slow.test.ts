@@ -72,26 +72,29 @@ describe('a replica that a backup stops', () => {
   test.each([
     ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
-  ] as const)('a MultiChain replica stopped for a backup is restarted even if the stop takes effect %s', async (_when, more, signal, code) => {
-    const at = (name: string) => join(fixture.cwd, name);
-    const late = `sh -c "touch told; (sleep 13; ${fixture.command('stop')}) >/dev/null 2>&1 &"`;
-    await fixture.configure({ stop: late, start: `sh -c "touch begun; ${fixture.command('start')}"`, more });
-    const onStart = async (send: (signal: 'SIGINT') => void) => {
-      if (signal === undefined) return;
-      await pollUntilDefined(async () => existsSync(at('told')) || undefined, 'the stop command');
-      send(signal);
-    };
-    const ended = await runCli(['backup', '--json'], {
-      cwd: fixture.cwd,
-      env: fixture.env,
-      onStart: (send) => void onStart(send),
-    });
-    expect(ended.json()).toMatchObject({ code });
-    expect([existsSync(at('begun')), await fixture.isRunning()]).toEqual([true, true]);
-    expect(await listHaltNotes(fixture.cwd, fixture.env)).toEqual([]);
-    for (const marker of ['told', 'begun']) await rm(at(marker));
-    await fixture.configure({});
-  });
+  ] as const)(
+    'a MultiChain replica stopped for a backup is restarted even if the stop takes effect %s',
+    async (_when, more, signal, code) => {
+      const at = (name: string) => join(fixture.cwd, name);
+      const late = `sh -c "touch told; (sleep 13; ${fixture.command('stop')}) >/dev/null 2>&1 &"`;
+      await fixture.configure({ stop: late, start: `sh -c "touch begun; ${fixture.command('start')}"`, more });
+      const onStart = async (send: (signal: 'SIGINT') => void) => {
+        if (signal === undefined) return;
+        await pollUntilDefined(async () => existsSync(at('told')) || undefined, 'the stop command');
+        send(signal);
+      };
+      const ended = await runCli(['backup', '--json'], {
+        cwd: fixture.cwd,
+        env: fixture.env,
+        onStart: (send) => void onStart(send),
+      });
+      expect(ended.json()).toMatchObject({ code });
+      expect([existsSync(at('begun')), await fixture.isRunning()]).toEqual([true, true]);
+      expect(await listHaltNotes(fixture.cwd, fixture.env)).toEqual([]);
+      for (const marker of ['told', 'begun']) await rm(at(marker));
+      await fixture.configure({});
+    },
+  );
 
   test('a backup does not start a MultiChain replica that somebody else has stopped', async () => {
     execFileSync('sh', ['-c', fixture.command('stop')]);
