@@ -1,34 +1,23 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { runCli } from '../support/cli/cli.ts';
+
+beforeEach(() => void jest.useFakeTimers({ doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate'] }));
+afterEach(() => void jest.useRealTimers());
 
 test.each([
   [3_000, 1],
-  [0, 0],
+  [1_000, 0],
 ])('after Ctrl-C, a slow exit is announced once (exit after %i ms, %i messages)', async (ms, times) => {
-  const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-ending-'));
-  const config = join(cwd, 'ledgerhold.yaml');
-  // Nothing can break off the opening of a pipe that nobody writes to.
-  execFileSync('mkfifo', [config]);
-  const began = performance.now();
-  const ended = runCli(['status'], {
-    cwd,
+  const { exit, stderr } = await runCli(['status'], {
+    cwd: import.meta.dirname,
     env: {},
     onStart: (send) => {
       send('SIGINT');
       send('SIGINT');
+      jest.advanceTimersByTime(ms);
     },
   });
-  await sleep(ms);
-  await writeFile(config, 'network: acme');
-  const { exit, stderr } = await ended;
-  // A busy machine may be late itself.
-  const isLate = performance.now() - began > 2_000;
-  expect(stderr.split('Send the same signal again to end at once').length - 1).toBe(isLate ? 1 : times);
+  expect(stderr.split('Send the same signal again to end at once').length - 1).toBe(times);
   expect(exit).toBe(130);
-  await rm(cwd, { recursive: true });
+  expect(jest.getTimerCount()).toBe(0);
 });

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -150,22 +151,27 @@ describe('the history of a chain', () => {
   });
 });
 
-/** As a bucket far away answers: how often the whole of a proof waited for it, one answer behind the other. */
-async function waits(runs: number): Promise<number> {
+/** Counts the requests to the vault that a verification makes one after the other. */
+async function countRoundTrips(runs: number): Promise<number> {
   const far = await createHistoryFixture(1);
   for (let run = 1; run <= runs; run += 1) {
     await far.run(`run-${run}`);
     far.node.chain = await extendChain(far.node.chain, run, buildBranch(run, 1));
   }
-  const answerMs = 20;
-  const pause = () => new Promise((resolve) => setTimeout(resolve, answerMs));
+  let trips = 0;
+  let batch: Promise<void> | undefined;
+  // All waiting requests are answered together.
+  const pause = () =>
+    (batch ??= sleep(20).then(() => {
+      trips += 1;
+      batch = undefined;
+    }));
   const slow = (name: 'get' | 'stat'): void => {
     const method = far.vault[name].bind(far.vault) as (key: string) => Promise<never>;
     far.vault[name] = async (key: string) => pause().then(() => method(key));
   };
   slow('get');
   slow('stat');
-  const began = performance.now();
   const report = await verifyVault({
     vault: far.vault,
     publicKeys: [far.keys.publicKey],
@@ -173,9 +179,9 @@ async function waits(runs: number): Promise<number> {
     depth: 'bytes',
   });
   expect(report.chains).toMatchObject([{ status: 'proven', files: runs }]);
-  return (performance.now() - began) / answerMs;
+  return trips;
 }
 
 test('a remote vault is read in parallel, without a round trip per object', async () => {
-  expect(await waits(30)).toBeLessThan(45);
+  expect(await countRoundTrips(30)).toBeLessThan(45);
 });
