@@ -22,7 +22,7 @@ export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 're
 export function evaluateSetFindings({ expired, findings }: DrilledSet): DrillStepResult {
   if (expired) return { outcome: 'failed', text: 'retention has removed what it held' };
   const status = getWorstFindingStatus(findings);
-  if (status === 'proven') return { outcome: 'passed', text: 'signature, chain, order and receipts' };
+  if (status === 'proven') return { outcome: 'passed', text: 'its signature, metadata and database order are valid' };
   const level = status === 'violated' ? 'violation' : 'unknown';
   const texts = findings.filter((finding) => finding.level === level).map(({ text }) => text);
   return { outcome: status === 'violated' ? 'failed' : 'unknown', text: texts.join('; ') };

@@ -24,7 +24,7 @@ export interface CliDeps extends Streams {
 /** How long after SIGINT or SIGTERM a message explains that the process is still waiting for running work. */
 const SHUTDOWN_NOTICE_DELAY_MS = 2_000;
 const STILL_ENDING =
-  'Ending: waiting for running work, a few minutes at most. Send the same signal again to end at once.';
+  'Stopping: waiting for running work, a few minutes at most. Send the same signal again to end at once.';
 
 /** Runs a command line, given without the program's name. Resolves to the exit code. Never rejects. */
 export async function runCommandLine(args: readonly string[], given: CliDeps): Promise<ExitCode> {

@@ -3,11 +3,17 @@ import type { Severity } from '../../core/findings.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
 
+type Finding = DoctorReport['checks'][number]['findings'][number];
+
 /** The verdict comes first, then the problems, each with its remedy. What is fine follows only with `isVerbose`. */
 export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): string[] {
   const all = report.checks.flatMap(({ check, findings }) => findings.map((finding) => ({ ...finding, check })));
+  const causes = all.filter(({ check, level }) => check.id === 'databases' && level === 'fail');
+  const repeated = all.filter((finding) => !isVerbose && causes.some((cause) => isCausedBy(finding, cause)));
   // A node that `doctor` has started again is no detail.
-  const shown = all.filter(({ level, text }) => isVerbose || level !== 'ok' || report.restarted.includes(text));
+  const shown = all
+    .filter((finding) => !repeated.includes(finding))
+    .filter(({ level, text }) => isVerbose || level !== 'ok' || report.restarted.includes(text));
   const lines = WORST_SEVERITY_FIRST.map((severity) => shown.filter(({ level }) => level === severity)).flatMap(
     (findings) => [
       ...(findings.length === 0 ? [] : ['']),
@@ -26,8 +32,14 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
     return count === 0 ? [] : [formatCount(count, ...SUMMARY_LABELS[severity])];
   });
   const verdict = `${report.status === 'HEALTHY' ? 'Healthy' : 'NEEDS ATTENTION'}: ${counts.join(', ')}`;
+  if (repeated.length > 0)
+    lines.push('', `Not shown: ${formatCount(repeated.length, 'check')} that a database error affects.`);
   return [`${verdict}${isVerbose ? '' : ' (--verbose lists all)'}.`, ...lines];
 }
+
+/** Whether a finding only quotes a database's error, or refers to `doctor` for it. */
+const isCausedBy = ({ level, text, remedy }: Finding, cause: Finding): boolean =>
+  level !== 'fail' && (remedy === RUN_DOCTOR || text.endsWith(cause.text.replace(/^\w+: /, '')));
 
 /** Helps in `status` and in alarms, but not here. */
 const RUN_DOCTOR = 'Run `ledgerhold doctor`.';

@@ -20,6 +20,9 @@ export interface ProgressView {
 /** The shortest time between two lines of a task, to keep logs small. */
 export const LINE_EVERY_MS = 10_000;
 
+/** A task that ends sooner prints only its result. */
+const ANNOUNCE_AFTER_MS = 3_000;
+
 /** Progress as lines, if there is no terminal. */
 export function createLineBasedProgressView(
   writeLine: (line: string) => void,
@@ -27,12 +30,17 @@ export function createLineBasedProgressView(
   now: () => number = performance.now.bind(performance),
 ): ProgressView {
   const width = Math.max(0, ...taskNames.map((name) => name.length));
-  const writeTaskLine = (name: string, text: string) => writeLine(`${name.padEnd(width)}  ${text}`);
+  const timers = new Map<string, NodeJS.Timeout>();
+  const writeTaskLine = (name: string, text: string) => {
+    clearTimeout(timers.get(name));
+    writeLine(`${name.padEnd(width)}  ${text}`);
+  };
   const last = new Map<string, number>();
   return {
     begin: (name) => {
       last.set(name, now());
-      writeTaskLine(name, 'in progress');
+      clearTimeout(timers.get(name));
+      timers.set(name, setTimeout(writeTaskLine, ANNOUNCE_AFTER_MS, name, 'in progress').unref());
     },
     update: (name, progress, rate) => {
       if (now() - (last.get(name) ?? 0) < LINE_EVERY_MS) return;
@@ -41,7 +49,9 @@ export function createLineBasedProgressView(
     },
     end: (name, result) => writeTaskLine(name, result),
     fail: (name, why) => writeTaskLine(name, `failed: ${why}`),
-    close: async () => {},
+    close: async () => {
+      for (const timer of timers.values()) clearTimeout(timer);
+    },
   };
 }
 

@@ -43,7 +43,7 @@ export async function loadConfig(
   const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
     if (cause instanceof FileTooLarge) throw cause;
     const remedy =
-      'Name it with --config FILE, or write one with `ledgerhold init`. If you have backups, fetch it with `ledgerhold init --vault URL --public-key FILE`.';
+      'Name it with --config FILE, or write one with `ledgerhold init`. To recover a lost config from your backups, run `ledgerhold init --vault URL --public-key public-key.pem`.';
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
   });
   assertNoPlaceholders(configFile, text, options);

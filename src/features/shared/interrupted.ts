@@ -5,7 +5,7 @@ export class Interrupted extends Error {
   override readonly name = 'Interrupted';
   readonly signal: TerminationSignal;
   /** A use case replaces this text if some of its work continues or was not undone. */
-  remedy = 'Everything that ran has ended, and nothing half done is visible. Run it again when you like.';
+  remedy = 'It stopped cleanly. It is safe to run the command again.';
   constructor(signal: TerminationSignal) {
     super(`interrupted by ${signal}`);
     this.signal = signal;

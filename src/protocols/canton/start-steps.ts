@@ -44,7 +44,10 @@ export function buildStartSteps(parts: readonly RestoredPart[]): StartSteps {
         'use dars.upload with vetAllPackages = false, because the synchronizer has the vetting',
       ),
       ...keySteps,
-      step('connect the participant with synchronizers.reconnect_all, and start its apps', 'then remove that setting'),
+      step(
+        'connect the participant with synchronizers.reconnect_all, and start its apps',
+        'then turn connect-to-synchronizers-on-startup on again',
+      ),
     ],
   };
 }

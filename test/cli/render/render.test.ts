@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
 import { computeRate, createLineBasedProgressView, formatProgress } from '../../../src/cli/render/progress.ts';
 import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
@@ -85,7 +85,13 @@ describe('progress output', () => {
       () => now,
     );
     const progress = createCaptureProgress(view, () => now);
+    jest.useFakeTimers();
     progress.onEvent('app', { kind: 'started' });
+    view.begin('participant');
+    view.end('participant', 'done at once');
+    jest.runAllTimers();
+    jest.useRealTimers();
+    expect(lines.shift()).toBe('participant  done at once');
     for (now = 1000; now <= 30_000; now += 1000) {
       progress.onEvent('app', { kind: 'progress', progress: { bytes: now * 1000 } });
     }

@@ -92,7 +92,10 @@ export function renderRestoredDatabases({
           ...formatBulletSectionIfAny('And afterwards:', after),
           ...formatCommandSectionIfAny(
             'If it does not run well, stop it again. Then:',
-            toCommandListIfDefined(undoCommand, 'go back to the old databases'),
+            toCommandListIfDefined(
+              undoCommand,
+              'go back to the old databases; --fenced confirms that the node is stopped',
+            ),
           ),
         ]
       : [

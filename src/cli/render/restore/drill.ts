@@ -27,9 +27,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
         text,
       ]),
     ),
-    ...(unopened.length > 0
-      ? [`Not opened: ${unopened.join(' and ')}. The restore test says nothing of what is in there.`]
-      : []),
+    ...(unopened.length > 0 ? [`Not opened, so not tested: ${unopened.join(' and ')}.`] : []),
     ...(outcome === 'passed' ? [formatRecoveryTime(rtoMilliseconds, where)] : []),
     unrecorded === undefined
       ? `The result is saved in the vault: ${record}`

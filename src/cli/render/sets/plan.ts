@@ -15,7 +15,7 @@ export function formatBackupPlan(plan: BackupPlan): string[] {
   const starter = plan.isVaultPending ? 'After `cdk deploy`, its schedule' : '`ledgerhold backup`';
   return [
     ...formatTable([
-      ['network', plan.network],
+      ['network name', plan.network],
       ['vault', plan.vault],
       ['encrypted', plan.encrypted],
       ['signed with', plan.signingKey],

@@ -89,7 +89,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   const runStep = createTimedStepRunner(steps, options);
   const runSetValidationStep = async () => ({
     value: requireProtocolOfValidSet(set, false),
-    text: 'signature, chain, order and receipts',
+    text: 'its signature, metadata and database order are valid',
   });
   const restoreProtocol = await runStep('prove the set', runSetValidationStep, began);
   if (restoreProtocol !== undefined) await drillInTemporaryServers(set, restoreProtocol, runStep, options);

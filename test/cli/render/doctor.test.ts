@@ -1,0 +1,26 @@
+import { expect, test } from '@jest/globals';
+import { formatDoctorReport } from '../../../src/cli/render/doctor.ts';
+import type { DoctorReport } from '../../../src/features/doctor/doctor.ts';
+
+const CAUSE = 'database bank on db:5432: password authentication failed';
+const DATABASES = { level: 'fail', text: `WrongPassword: ${CAUSE}` };
+const OTHERS = {
+  replication: { level: 'unknown', text: `its replication cannot be read: ${CAUSE}` },
+  positions: { level: 'warn', text: 'its offset could not be read', remedy: 'Run `ledgerhold doctor`.' },
+  disk: { level: 'warn', text: 'nearly full' },
+};
+
+function listShownChecks(findings: object, isVerbose: boolean): string[] {
+  const checks = Object.entries(findings).map(([id, finding]) => ({ check: { id, title: id }, findings: [finding] }));
+  const lines = formatDoctorReport({ checks, restarted: [] } as unknown as DoctorReport, isVerbose);
+  return lines.flatMap((line) => /^(?:fail|unknown|warn) +(\w+)/.exec(line)?.[1] ?? []);
+}
+
+test('doctor reports a wrong database password once, unless --verbose is given', () => {
+  expect(listShownChecks({ databases: DATABASES, ...OTHERS }, false)).toEqual(['databases', 'disk']);
+  expect(listShownChecks({ databases: DATABASES, ...OTHERS }, true)).toHaveLength(4);
+});
+
+test('doctor hides no warning if the databases are reachable', () => {
+  expect(listShownChecks(OTHERS, false)).toEqual(['replication', 'positions', 'disk']);
+});
