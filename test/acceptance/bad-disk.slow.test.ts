@@ -22,7 +22,7 @@ const describeWithMounts: typeof describeWithPostgres = (await canMount())
   ? describeWithPostgres
   : (name) =>
       describeWithPostgres(`${name} (needs the right to mount)`, () =>
-        test.skip('skipped: needs the right to mount a disk', () => {}),
+        test.skip('skipped: the full and read-only disk tests need permission to mount', () => {}),
       );
 
 const MIB = 2 ** 20;
@@ -69,7 +69,7 @@ describeWithMounts('a vault on a disk of its own', () => {
 
   // With nothing at all left, with room for the lease, for a receipt or two, for the small artifacts.
   test.each([0, 4096, 65_536, MIB])(
-    'with %i bytes free on the vault’s disk, the backup exits with 4 and stores nothing, and the next one succeeds',
+    'a backup to a disk with only %i bytes free exits with 4 and stores nothing',
     async (room) => {
       const slot = `room-${room}`;
       const empty = await fill(room);

@@ -67,7 +67,7 @@ describeWithPostgres('a validator with a faulty endpoint', () => {
     before = after;
   }
 
-  test('databases are still backed up if fetching identities fails, and the error is named', async () => {
+  test('databases are still backed up if fetching the validator’s identities fails', async () => {
     const runs: Promise<ProgramResult>[] = [];
     for (const [fault] of FAULTS) {
       const { result } = await failing(fault, fault);

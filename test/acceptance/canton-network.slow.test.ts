@@ -128,7 +128,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     for await (const _ of readAllSetsOrThrow(vault, 'network-b')) throw new Error('a backup appeared');
   });
 
-  test('dumps of an unknown schema are stored as unverified, and verify answers unknown', async () => {
+  test('a Canton backup with an unrecognized database schema is stored as unverified', async () => {
     const admin = await connectPostgres(server.url('a_participant'));
     await admin.query('ALTER TABLE common_sequenced_events RENAME COLUMN ts TO time_stamp');
     try {

@@ -93,7 +93,7 @@ nodes:
     });
   }
 
-  test(`${ROUNDS} runs that dump app before participant give ${ROUNDS} backups that verify`, async () => {
+  test(`${ROUNDS} of ${ROUNDS} backups verify if the app is dumped before its participant`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await runBackupInProcess({ ...fixture, vault, before: oneIngestion }, slot);
     const report = await prove(vault);

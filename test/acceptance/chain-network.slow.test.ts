@@ -130,7 +130,7 @@ nodes:
     expect(await backup()).toMatchObject({ code: 'SEALED', head: { number: 130 } });
   });
 
-  test('the whole chain history verifies, and records which nodes agreed on each run’s last block', async () => {
+  test('a chain’s backups pass `verify --deep` and cover every block without a gap', async () => {
     expect(await cli('verify', '--all', '--deep')).toMatchObject({ exit: 0, code: 'PROVEN_DEEP' });
     const { json } = await runCli(['history', '--json'], { cwd });
     const files = json()['files'] as { start: { number: number }; end: { number: number } }[];

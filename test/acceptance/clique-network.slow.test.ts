@@ -14,7 +14,7 @@ import { generateKeys } from '../support/sets/toy-sets.ts';
 const PASSING = ['ReorganisedMeanwhile', 'ChainBroken', 'NodeUnavailable', 'NodeBehind', 'ConsensusStalled'];
 
 describeWithGeth('1.13.15', 'a real Clique network that works while it is backed up', (binary) => {
-  test('frequent Clique backups leave no gap or overlap, and report a stopped signer until it returns', async () => {
+  test('frequent backups of a live Clique chain neither skip nor repeat blocks', async () => {
     await using folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
     const keys = generateKeys();

@@ -48,7 +48,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
   });
 
   test.each([[['busy', 'quiet']], [['shop', 'busy', 'quiet']]])(
-    'a failover of %j compares the app only with the participant that it reads from',
+    'a failover of %j checks an app’s ledger offset only against its own participant',
     async (lost) => {
       const place = (name: string) => {
         const url = `{ url: { env: ${name.toUpperCase()} } }`;

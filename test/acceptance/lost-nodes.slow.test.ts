@@ -178,7 +178,7 @@ nodes:
     });
   });
 
-  test('a restore plan is a folder of files with instructions for people', async () => {
+  test('`restore plan` writes a runbook and a plan file for each affected node', async () => {
     const planned = await runCli(['restore', 'plan', '--lost', 'sync/sequencer', '--out', 'plans'], {
       cwd: folder,
       env,
@@ -229,7 +229,7 @@ nodes:
     expect(await network.forks()).not.toEqual([]);
   });
 
-  test('a restore plan needs the address of each surviving database in the config', async () => {
+  test('`restore plan` fails if it cannot read a surviving database’s ledger offset', async () => {
     await network.lose('participant');
     expect(await cli('restore', 'plan', '--lost', 'sync')).toMatchObject({
       exit: 3,

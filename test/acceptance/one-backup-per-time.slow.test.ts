@@ -132,7 +132,7 @@ describeWithPostgres('one scheduled time', () => {
   });
 
   test.each(MOMENTS)(
-    'a backup killed when it %s is taken over at once by the next run, without a duplicate',
+    'if a backup is killed when it %s, rerunning it gives exactly one backup',
     async (moment, sign) => {
       const slot = await killedAt(moment, sign);
       await expectNothingLeft();
@@ -178,7 +178,7 @@ describeWithPostgres('one scheduled time', () => {
     },
   );
 
-  test('a second signal stops a backup at once, and the next run takes over without waiting', async () => {
+  test('a backup force-quit by a second Ctrl-C does not block the next backup', async () => {
     const run = await dumpingFor('impatient');
     const exit = once(run, 'exit');
     run.kill('SIGINT');

@@ -163,7 +163,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(JSON.stringify(ofType('AWS::CloudWatch::Dashboard'))).toContain('Are all members served?');
   });
 
-  test('a user’s CDK app is warned of a database that no Lambda can back up', () => {
+  test('`cdk synth` warns of a database that the deployed stack could not back up', () => {
     const elsewhere = CONFIG.replace('{ rds: participant-1 }', '{ postgres: { url: postgres://db.example.com/p } }');
     writeFileSync(join(folder, 'elsewhere.yaml'), elsewhere);
     const synth = [cdk, 'synth', '--quiet', '--strict', '--app', 'npx tsx bin/my.ts'];

@@ -99,7 +99,7 @@ nodes:
     await rm(join(cwd, 'vault'), { recursive: true });
   });
 
-  test('two databases on one server share a pgBackRest backup, whose expiry by either tool is tracked', async () => {
+  test('two databases on one server share a single pgBackRest backup', async () => {
     const server = network.server('participant');
     await promisify(exec)(
       `psql -Xq -c 'CREATE DATABASE app' -c '\\c app' -c "${SCHEMA.app}" ${server.url('postgres')}`,
@@ -146,7 +146,7 @@ nodes:
     await rm(join(cwd, 'vault'), { recursive: true });
   });
 
-  test('a busy validator is restored from pgBackRest, and a wrongly ordered backup is refused', async () => {
+  test('a validator backed up under load is restored from pgBackRest', async () => {
     network.start();
     await network.oneEvent();
     await configure('typo');
@@ -237,7 +237,7 @@ nodes:
     await succeed('list');
   });
 
-  test('nothing relies or builds on a full pgBackRest backup that has failed its restore test', async () => {
+  test('a full pgBackRest backup that failed its restore test is not used as a base again', async () => {
     await rm(join(cwd, 'vault'), { recursive: true });
     await succeed('backup', '--slot', 'good');
     await configure('app', VIA, 'backup: true, fullEvery: 1 second');

@@ -68,14 +68,14 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     return { exit, json: json() };
   };
 
-  test('backups of a node with eleven components verify, comparing each app with its own participant', async () => {
+  test('a backup of a Canton node with eleven components passes `verify --deep`', async () => {
     const { exit, json } = await cli('backup');
     expect({ exit, json }).toMatchObject({ exit: 0, json: { code: 'SEALED', verdict: 'proven' } });
     const proved = await cli('verify', '--deep', '--identity', 'identity.txt');
     expect(proved).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
   });
 
-  test('a restore test restores all eleven components, and finds the backed-up ledger offsets', async () => {
+  test('a backup of a Canton node with eleven components passes its restore test', async () => {
     expect(await cli('drill', '--identity', 'identity.txt')).toMatchObject({ exit: 0 });
   });
 
@@ -92,7 +92,7 @@ nodes: [{ name: sync, protocol: canton, components: { ${components} } }]
     expect({ exit, json }).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
   });
 
-  test('a participant paired with another synchronizer’s sequencer never verifies, and is not restored', async () => {
+  test('a backup that pairs a participant with the wrong sequencer cannot be restored', async () => {
     expect(await cli('backup', '--config', 'mixed.yaml')).toMatchObject({ exit: 3, json: { verdict: 'unknown' } });
     const planned = await cli('restore', 'plan', '--config', 'mixed.yaml');
     expect(planned).toMatchObject({ exit: 5 });

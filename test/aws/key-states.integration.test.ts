@@ -21,7 +21,7 @@ test.each<[KeyState, string | undefined]>([
 describe('a key that only old backups use', () => {
   const refused = (name: string) => Object.assign(new Error('refused'), { name });
 
-  test('a KMS key is checked in its own Region', async () => {
+  test('a KMS key’s state is looked up in the Region given in its ARN', async () => {
     const kms = mockClient(KMSClient);
     kms.on(DescribeKeyCommand).resolves({ KeyMetadata: { KeyId: '1', KeyState: 'Disabled' } });
     const look = createKeyInspector({ region: 'us-east-1' });

@@ -103,7 +103,7 @@ describe('a deployment with recipients', () => {
     expect(mock.commandCalls(DecryptCommand)[0]?.args[0].input.EncryptionContext).toEqual(CONTEXT);
   });
 
-  test('an older KMS-only file decrypts with KMS, and an age key does not report it as damaged', async () => {
+  test('decrypting a KMS-only file with an age key reports a wrong key, not corruption', async () => {
     const { client } = fakeKms();
     const file = await sealFor(client, []);
     expect((await open(createDeployedDecryption(createKmsUnwrapper(client)), file)).equals(plain)).toBe(true);
@@ -113,7 +113,7 @@ describe('a deployment with recipients', () => {
     });
   });
 
-  test('decrypting an age-only file with KMS does not report damage, and a KMS denial is passed on', async () => {
+  test('decrypting an age-only file with KMS reports a wrong key, not corruption', async () => {
     const { client, mock } = fakeKms();
     const { recipient } = await generateAgeIdentity();
     const decrypt = createDeployedDecryption(createKmsUnwrapper(client));
@@ -210,7 +210,7 @@ describe('createKmsEncryption', () => {
     }
   });
 
-  test('a KMS-encrypted file of another node is rejected before its key is requested', async () => {
+  test('decrypting another node’s backup file is refused without calling KMS', async () => {
     const { client, mock } = fakeKms();
     const sealed = await seal(client, createSampleBytes(9));
     const opened = collect(
@@ -253,7 +253,7 @@ describe('createKmsSigner', () => {
     return { client, mock };
   }
 
-  test('the KMS signer sends the digest, and returns a signature over the bytes', async () => {
+  test('a signature made with KMS verifies against the public key', async () => {
     const signer = createKmsSigner(kmsWith('ECC_NIST_P256').client, 'alias/signing');
     expect(await signer.publicKeyPem()).toBe(pem);
     expect(await signer.fingerprint()).toBe(computeKeyFingerprint(pem));

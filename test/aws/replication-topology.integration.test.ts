@@ -3,7 +3,7 @@ import { createTopologyReader } from '../../src/aws/replication-topology.ts';
 import { SourceUnusable } from '../../src/core/snapshots/rds.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
 
-test('RDS says which databases have a standby, and which have read replicas', async () => {
+test('a database’s Multi-AZ standby and read replicas are discovered from RDS', async () => {
   const rds = createFakeRds({ now: () => new Date() });
   rds.addInstance('alone', { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['reports'] });
   rds.addInstance('pair', { MultiAZ: true });

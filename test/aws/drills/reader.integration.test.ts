@@ -73,7 +73,7 @@ describe('reading a restore test’s RDS instance', () => {
     expect(questions()).toHaveLength(1);
   });
 
-  test('a restore test’s RDS instance is read while RDS optimizes its storage', async () => {
+  test('a restore test does not wait for RDS storage optimization to finish', async () => {
     rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus('storage-optimization'));
     lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
     expect(await read()).toEqual({});

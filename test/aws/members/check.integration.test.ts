@@ -35,7 +35,7 @@ describe('the check of a member’s bucket', () => {
     expect(fixture.fake.memory.uploads.size).toBe(0);
   });
 
-  test('a consortium member’s bucket with default Object Lock is accepted, unless it allows overwrites', async () => {
+  test('a consortium member’s bucket with default Object Lock passes the bucket check', async () => {
     fixture.fake.memory.bucket.locksByDefault = true;
     expect(await check()).toEqual([]);
     fixture.fake.memory.allows = () => true;
@@ -117,7 +117,7 @@ describe('the check of a member’s bucket', () => {
       'ANOTHER_KEY',
     ],
     ['that encrypts not at all', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
-  ])('a consortium member’s setup is reported as faulty with a bucket %s', async (_, harm, name) => {
+  ])('checking a consortium member’s storage fails for a bucket %s', async (_, harm, name) => {
     harm();
     expect(await names()).toEqual([name]);
   });
@@ -132,7 +132,7 @@ describe('the check of a member’s bucket', () => {
     expect(fixture.fake.log).toEqual([]);
   });
 
-  test('a consortium member’s non-AWS bucket may report no encryption, but not an unexpected KMS key', async () => {
+  test('a consortium member’s non-AWS bucket may be unencrypted, but not use an unknown KMS key', async () => {
     fixture.fake.memory.encrypts = () => ({});
     expect(await names({ otherServer: true })).toEqual([]);
     fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' });
@@ -177,7 +177,7 @@ describe('a host name that does not resolve, as for a wrong Region', () => {
     return { client, region: 'eu-nowhere-9' };
   };
 
-  test('an unresolvable host name is reported with a fix if the bucket was never reached', async () => {
+  test('a DNS failure on a bucket’s first check suggests correcting the Region', async () => {
     expect(await check(unresolved('ENOTFOUND'))).toMatchObject([
       {
         name: 'NOT_REACHED',
@@ -198,7 +198,7 @@ describe('a bucket that passed an earlier check', () => {
   beforeEach(async () => void (await check()));
   const again = () => check({ wasSound: true });
 
-  test('a consortium member’s bucket is accepted again while our earlier test object is still in it', async () => {
+  test('a consortium member’s unchanged bucket passes repeated checks', async () => {
     expect(await again()).toEqual([]);
     expect(await again()).toEqual([]);
   });
@@ -208,14 +208,14 @@ describe('a bucket that passed an earlier check', () => {
     expect(await again()).toMatchObject([{ name: 'EMPTIED', remedy: expect.stringContaining('again') }]);
   });
 
-  test('an emptied bucket is reported together with its other problems', async () => {
+  test('checking a consortium member’s emptied bucket also reports its unsafe permissions', async () => {
     empty();
     allowing(({ operation }) => operation === 'DeleteObject');
     expect((await again()).map(({ name }) => name)).toEqual(['EMPTIED', 'DELETABLE']);
   });
 
   test.each(['the answer is lost', 'the server is away before it ends', 'what it found is lost'])(
-    'an emptied bucket is still reported after a check where %s',
+    'a consortium member’s emptied bucket is still detected after a check where %s',
     async (how) => {
       empty();
       const first = PREFIX + (FIRST[0] ?? '');

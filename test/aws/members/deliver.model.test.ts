@@ -267,7 +267,7 @@ if (binary === undefined) {
     });
     afterAll(() => s3?.[Symbol.asyncDispose]());
 
-    test(`in ${seeds.length} seeded runs, members’ buckets get every file, and a hijacked one none`, async () => {
+    test(`consortium members’ buckets get every file in ${seeds.length} runs with random faults`, async () => {
       const history = await historyOf([[4], [2], [2]], 4);
       for (const seed of seeds) {
         await wholeRun(s3, history, `run-${seed}`, createSeededRandom(seed)).catch((cause: unknown) => {

@@ -113,7 +113,7 @@ describe('the session of a delivery', () => {
     ).toBe(false);
   });
 
-  test('the AWS session for uploads to a consortium member may use its KMS key and ours only through S3', async () => {
+  test('the AWS session for uploads to a consortium member may use KMS only through S3', async () => {
     const through = (region: string) => ({ 'kms:ViaService': `s3.${region}.amazonaws.com` });
     expect(await allows(session, 'kms:GenerateDataKey', KEY, through('eu-central-1'))).toBe(true);
     expect(await allows(session, 'kms:Decrypt', KEY, through('eu-central-1'))).toBe(true);

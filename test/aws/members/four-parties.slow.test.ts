@@ -56,7 +56,7 @@ async function heldBy(fixture: FourParties, member: MemberName): Promise<Map<str
 
 if (binary === undefined) {
   describe.skip('four parties on versitygw (not in the cache nor on PATH: run scripts/install-versitygw.sh)', () => {
-    test('skipped: the test of four accounts needs versitygw', () => {});
+    test('skipped: the cross-account S3 tests need versitygw', () => {});
   });
 } else {
   for (const copies of [false, true]) {

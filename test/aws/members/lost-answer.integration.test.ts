@@ -22,7 +22,7 @@ const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
 const inParts = () => createS3Destination({ ...fixture.options, partsFrom: 5 }, fixture.clock);
 
 describe('a response that is lost after the object was created', () => {
-  test('an upload whose response was lost reports the object as existing, not as written by us', async () => {
+  test('a PutObject retried after a lost response reports that the object already exists', async () => {
     fixture.fake.plan('PutObject', 'drop after');
     expect(await put(fixture.streaming)).toEqual({ outcome: 'there' });
     expect(fixture.held(KEY)).toEqual(body);
@@ -31,21 +31,21 @@ describe('a response that is lost after the object was created', () => {
   test.each([
     ['an upload', () => put(inParts())],
     ['a copy', () => put(fixture.copying)],
-  ])('after a lost response, %s is recognized as ours because its multipart upload is gone', async (_, send) => {
+  ])('%s to S3 succeeds even if the CompleteMultipartUpload response is lost', async (_, send) => {
     // S3 may look at the key first, and say that it is taken.
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     expect(await send()).toEqual({ outcome: 'written', encryption: 'AES256' });
   });
 
-  test('a small object sent as a multipart upload is recognized as ours after a lost response', async () => {
+  test('a small multipart upload succeeds even if its final response is lost', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     const claim: Deliverable = { ...item, asClaim: true };
     expect(await fixture.streaming.put(claim, bytes, AbortSignal.any([]))).toMatchObject({ outcome: 'written' });
   });
 
-  test('after a lost response, an object counts as someone else’s if our multipart upload is still open', async () => {
+  test('a retried multipart upload detects that another writer created the object first', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop');
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'CompleteMultipartUpload') fixture.lay(PREFIX + KEY, Buffer.from('theirs'));
@@ -61,14 +61,14 @@ describe('a response that is lost after the object was created', () => {
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('a write’s outcome is unknown if the responses to both completing and aborting it were lost', async () => {
+  test('a multipart upload reports an existing object if its complete and abort responses are lost', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     fixture.fake.plan('CompleteMultipartUpload', { status: 412, code: 'PreconditionFailed' });
     fixture.fake.plan('AbortMultipartUpload', 'drop after');
     expect(await put(inParts())).toEqual({ outcome: 'there' });
   });
 
-  test('if S3 has forgotten a multipart upload, the write fails and the next finds the object', async () => {
+  test('an upload repeated after a lost CompleteMultipartUpload response finds the object', async () => {
     fixture.fake.plan('CompleteMultipartUpload', 'drop after');
     await expect(put(inParts())).rejects.toBeInstanceOf(MemberUnavailable);
     expect(await put(inParts())).toEqual({ outcome: 'there' });

@@ -27,7 +27,7 @@ afterEach(async () => {
 const bucket = { kind: 'bucket', bucket: 'bank-a', region: 'eu-central-1', account: OWNER } as const;
 const names = { network: 'acme', member: 'bank-a' };
 
-test('a consortium member’s bucket is opened with its registered settings, and receives the backup files', async () => {
+test('uploads to a consortium member go to its registered endpoint and bucket', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   // Never asked: a role of AWS is none of another server.
   const roleArn = 'arn:aws:iam::999999999999:role/ledgerhold-acme-delivery';
@@ -58,7 +58,7 @@ test('files are copied server-side from a vault on the same service, and uploade
   ]);
 });
 
-test('the check of a bucket that passed before notices that its test object is gone', async () => {
+test('rechecking a consortium member’s bucket detects that it was emptied', async () => {
   const destination = { ...bucket, endpoint: fixture.fake.endpoint };
   expect(await openS3Destination({ ...names, destination }, fixture.clock).check()).toEqual([]);
   fixture.fake.memory.objects.clear();

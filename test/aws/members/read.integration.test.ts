@@ -25,7 +25,7 @@ const read = async (key = 'chain/x') => {
 const mayRead = () => fixture.streaming.mayRead?.(never);
 const errorOf = (work: Promise<unknown> | undefined) => Promise.resolve(work).catch((error: unknown) => error);
 
-test('a denied S3 read returns nothing; a permission probe tells missing from forbidden', async () => {
+test('a read-access check on a member’s bucket tells access denied from a missing object', async () => {
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([bytes, undefined, true]);
   fixture.fake.memory.allows = isAllowedAddOnly;
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
@@ -44,7 +44,7 @@ test('a consortium member’s bucket does not count as readable if our test obje
   expect(await mayRead()).toBe(false);
 });
 
-test('a bucket read retries server errors, and never takes a broken connection for a missing file', async () => {
+test('a dropped connection during an S3 read is not mistaken for a missing object', async () => {
   fixture.fake.plan('GetObject', { status: 503, code: 'SlowDown' }, 2);
   expect(await read()).toEqual(bytes);
   fixture.fake.plan('GetObject', 'cut');
@@ -53,7 +53,7 @@ test('a bucket read retries server errors, and never takes a broken connection f
   expect(await errorOf(read())).toBeInstanceOf(MemberUnavailable);
 });
 
-test('reading a missing or wrongly owned bucket is an error, not just a lack of permission', async () => {
+test('a read-access check throws if a member’s bucket belongs to the wrong AWS account', async () => {
   const other = createS3Destination({ ...fixture.options, account: '222222222222' }, fixture.clock);
   const error = await errorOf(other.mayRead?.(never));
   expect(error).toBeInstanceOf(MemberRefused);

@@ -118,7 +118,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect(await send()).toMatchObject({ outcome: 'written' });
   });
 
-  test('a write to an existing key leaves the object unchanged', async () => {
+  test('a write to a consortium member’s bucket never overwrites an existing object', async () => {
     fixture.lay(PREFIX + key, Buffer.from('theirs'));
     expect(await send()).toEqual({ outcome: 'there' });
     expect(fixture.held(key)).toEqual(Buffer.from('theirs'));
@@ -193,7 +193,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     expect([...fixture.fake.memory.objects.keys()].filter((each) => each.startsWith(PREFIX))).toEqual([]);
   });
 
-  test('a write is refused if S3 encrypts it with another key than agreed', async () => {
+  test('a write to a member’s bucket fails if S3 encrypts it with an unexpected KMS key', async () => {
     fixture.fake.memory.encrypts = () => ({
       'x-amz-server-side-encryption': 'aws:kms',
       'x-amz-server-side-encryption-aws-kms-key-id': OURS_KEY,
@@ -213,7 +213,7 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 });
 
 describe('uploading a file to a member’s bucket', () => {
-  test('an upload is not marked as confirmed if the server reports another SHA-256', async () => {
+  test('an upload’s checksum is not recorded as confirmed if S3 returns a different one', async () => {
     const result = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
     fixture.fake.memory.encrypts = () => result;
     expect(await put(fixture.streaming)).toEqual({
@@ -231,7 +231,7 @@ describe('uploading a file to a member’s bucket', () => {
   });
 
   test.each(['a body', 'a body in parts'])(
-    '%s of bytes that differ from the manifest creates no object, and counts as our fault',
+    'uploading %s with the wrong checksum or size reports a damaged backup',
     async (way) => {
       const wrong = { ...item, sha256: sha256(Buffer.from('other')) };
       await expect(put(way === 'a body' ? fixture.streaming : inParts(), wrong)).rejects.toBeInstanceOf(HistoryDamaged);
@@ -244,7 +244,7 @@ describe('uploading a file to a member’s bucket', () => {
     },
   );
 
-  test('uploading an endless stream stops at the file size that the manifest lists', async () => {
+  test('an upload is aborted once its stream exceeds the file size in the manifest', async () => {
     async function* endless(): AsyncGenerator<Uint8Array> {
       for (let n = 0; n < 1_000_000; n += 1) yield body;
       throw new Error('was taken to its end');
@@ -253,7 +253,7 @@ describe('uploading a file to a member’s bucket', () => {
     expect(fixture.held(KEY)).toBeUndefined();
   });
 
-  test('bytes damaged in transit are read and sent again', async () => {
+  test('an upload to a member’s bucket is retried if it is corrupted in transit', async () => {
     fixture.fake.plan('PutObject', 'flip', 2);
     expect(await put(fixture.streaming)).toMatchObject({ outcome: 'written' });
     expect(streams).toBe(3);
@@ -314,14 +314,14 @@ describe('copying a file to a member’s bucket', () => {
     expect(fixture.fake.memory.objects.get(PREFIX + KEY)?.metadata).toEqual({});
   });
 
-  test('an object that is already in memory is uploaded instead of copied, so that S3 gets its digest', async () => {
+  test('a file already in memory is sent with PutObject, not copied server-side', async () => {
     expect(await put(fixture.copying, { ...item, kind: 'document', bytes: body })).toMatchObject({
       outcome: 'written',
     });
     expect(fixture.fake.log.map(({ operation }) => operation)).toEqual(['PutObject']);
   });
 
-  test('a large object is copied in parts of 512 MiB', async () => {
+  test('a server-side S3 copy of 5 GiB uses ten 512 MiB parts', async () => {
     layLarge();
     await put(fixture.copying, large);
     expect(fixture.seen('UploadPartCopy')).toHaveLength(10);
@@ -339,7 +339,7 @@ describe('copying a file to a member’s bucket', () => {
     ]);
   });
 
-  test('a multipart copy survives a broken connection at every part, and aborts if one is refused', async () => {
+  test('a multipart copy retries its parts after dropped connections', async () => {
     layLarge();
     fixture.fake.plan('UploadPartCopy', 'drop', 10);
     expect(await put(fixture.copying, large)).toMatchObject({ outcome: 'written' });
@@ -380,7 +380,7 @@ describe('copying a file to a member’s bucket', () => {
   test.each<[string, () => void]>([
     ['is removed', () => void fixture.fake.memory.objects.delete(SOURCE + KEY)],
     ['becomes another', () => fixture.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
-  ])('a source object that %s just before it is copied is not blamed on the recipient', async (_, harm) => {
+  ])('a backup file that %s during a server-side copy is reported as damaged', async (_, harm) => {
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') harm();
     };
@@ -395,7 +395,7 @@ test('a missing KMS permission is reported as one, though S3 only says AccessDen
   expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');
 });
 
-test('an upload without AWS credentials is not retried, and not blamed on the recipient', async () => {
+test('an upload to a consortium member fails without a retry if we have no AWS credentials', async () => {
   const none = async () => Promise.reject(Object.assign(new Error('none'), { name: 'CredentialsProviderError' }));
   const client = createMemberS3Client({ region: 'eu-central-1', endpoint: fixture.fake.endpoint, credentials: none });
   const destination = createS3Destination({ ...fixture.options, client }, fixture.clock);

@@ -61,7 +61,7 @@ test.each([501, 400])(
 );
 
 test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
-  'an S3 server without %s accepts small backups, but fails a repeated compatibility test',
+  'an S3 server without %s fails only the full compatibility check',
   async (name) => {
     otherwise((request, s3) => (request.operation === name ? { status: 501 } : s3(request)));
     expect(await tried()).toBe(true);
@@ -69,7 +69,7 @@ test.each(['CreateMultipartUpload', 'UploadPart', 'CompleteMultipartUpload'])(
   },
 );
 
-test('an S3 server that denies every write is not blamed for lacking conditional writes', async () => {
+test('an S3 server that rejects every write is reported as unavailable, not incompatible', async () => {
   otherwise((request, s3) => (request.operation === 'PutObject' ? { status: 400 } : s3(request)));
   await expect(tried()).rejects.toMatchObject({ name: 'VaultUnavailable' });
 });

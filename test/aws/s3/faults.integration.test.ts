@@ -117,7 +117,7 @@ describe('a write whose response is lost', () => {
     expect(fake.memory.uploads.size).toBe(0);
   });
 
-  test('a write whose response was lost is not reported as a success if reading it back is denied', async () => {
+  test('an S3 write fails if its response is lost and the follow-up HeadObject is denied', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('HeadObject', { status: 403, code: 'AccessDenied' });
     await refusalOf(createS3Vault(options).putOnce('x', hello));
@@ -145,7 +145,7 @@ describe('a server that is busy', () => {
     expect(fake.memory.objects.size + fake.memory.uploads.size).toBe(0);
   });
 
-  test('a write conflict (409), which the SDK does not retry, is retried', async () => {
+  test('an S3 write is retried after a 409 ConditionalRequestConflict', async () => {
     const race = { status: 409, code: 'ConditionalRequestConflict' };
     fake.plan('PutObject', race, 2);
     fake.plan('CompleteMultipartUpload', race);
@@ -162,7 +162,7 @@ describe('a server that is busy', () => {
 });
 
 describe('bytes damaged in transit', () => {
-  test('a damaged upload is sent again', async () => {
+  test('an S3 upload corrupted in transit is retried', async () => {
     fake.plan('PutObject', 'flip');
     fake.plan('UploadPart', 'flip', 2);
     expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
@@ -178,7 +178,7 @@ describe('bytes damaged in transit', () => {
     expect(fake.memory.objects.size + fake.memory.uploads.size).toBe(0);
   });
 
-  test('a damaged download is read again if no bytes were passed on yet', async () => {
+  test('a small S3 download corrupted in transit is retried', async () => {
     await createS3Vault(options).putOnce('x', hello);
     fake.plan('GetObject', 'flip', 2);
     expect(await createS3Vault(options).get('x')).toEqual(hello);
@@ -251,7 +251,7 @@ describe('uploading a large object to S3', () => {
     expect((await refusalOf(createS3Vault(options).writeOnce('big', endless()))).remedy).toContain('s3:PutObject');
   });
 
-  test('a large object is not uploaded if its key is known to exist', async () => {
+  test('no multipart upload is started if the S3 object already exists', async () => {
     await createS3Vault(options).putOnce('big', hello);
     await expect(createS3Vault(options).writeOnce('big', large())).rejects.toBeInstanceOf(KeyTaken);
     expect(seen('CreateMultipartUpload')).toHaveLength(0);
@@ -310,7 +310,7 @@ describe('a request that S3 refuses', () => {
     expect([...fake.memory.objects.keys()]).toEqual(['acme/x']);
   });
 
-  test('an unreachable server is reported as a network problem', async () => {
+  test('an unreachable S3 server is reported as a network problem', async () => {
     await fake.stop();
     const refusal = await refusalOf(createS3Vault(options).get('x'));
     expect(refusal.message).toContain('ECONNREFUSED');
@@ -320,7 +320,7 @@ describe('a request that S3 refuses', () => {
 });
 
 describe('requests to S3', () => {
-  test('every request names the account that must own the bucket', async () => {
+  test('every S3 request to the vault sets the expected bucket owner', async () => {
     const vault = createS3Vault(options);
     fake.plan('PutObject', 'drop after');
     await vault.putOnce('x', hello);

@@ -59,7 +59,7 @@ describe('a server-side copy of a large S3 object', () => {
       .toEqual([0, 0, 0, 0]);
   });
 
-  test('a server-side copy requires the expected bucket owners, an unchanged source and an unused key', async () => {
+  test('a server-side copy sends If-Match, If-None-Match and expected-owner headers', async () => {
     await large().copy('a/b+c', digest, never);
     for (const { headers } of seen('UploadPartCopy')) {
       expect(headers).toMatchObject({
@@ -167,7 +167,7 @@ describe('a copy of an object that is too large to be read', () => {
     fake.log.length = 0;
   }
 
-  test('an interrupted copy of a huge object continues where it stopped, without reading the object', async () => {
+  test('an interrupted multipart copy resumes with only the missing parts', async () => {
     await interrupt();
     expect(await huge().copy('a/b+c', digest, never)).toBe(body.length);
     expect(stored()).toEqual(body);
@@ -175,7 +175,7 @@ describe('a copy of an object that is too large to be read', () => {
     expect([seen('GetObject'), fake.memory.uploads.size]).toEqual([[], 0]);
   });
 
-  test('a multipart copy is not completed if a part has changed, and the next call starts again', async () => {
+  test('a resumed multipart copy fails if an already copied part has changed', async () => {
     await interrupt();
     for (const { parts } of fake.memory.uploads.values()) parts.set(2, Buffer.alloc(PART));
     await expect(huge().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(VaultUnavailable);

@@ -77,7 +77,7 @@ if (binary === undefined) {
       await expect(free).rejects.toMatchObject({ name: 'NoSuchObjectLockConfiguration' });
     });
 
-    test('S3 confirms the digest of a small object and the checksum of a large one', async () => {
+    test('S3 stores a checksum for both single-part and multipart uploads', async () => {
       const vault = createS3Vault(options);
       await vault.putOnce('attested/small', Buffer.from('hello'));
       await vault.writeOnce('attested/large', large());

@@ -81,7 +81,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
 };
 
 describe('starting a dump task', () => {
-  test('starting a dump twice runs only one ECS task, whose input contains only names', async () => {
+  test('starting the same dump twice runs only one ECS task', async () => {
     const handles = [await captures().start(order), await captures().start(order)];
     expect(new Set(handles.map((each) => JSON.parse(each.slice(5)).task)).size).toBe(1);
     expect(ecs.tasks()).toHaveLength(1);
@@ -209,7 +209,7 @@ describe('waiting for a dump', () => {
     await expect(poll(given)).rejects.toMatchObject({ name, message: expect.stringContaining(message) });
   });
 
-  test('a dump task that ECS does not know is a failure, and is not waited for', async () => {
+  test('polling a dump task fails if ECS still cannot find it after a grace period', async () => {
     const given = (await handle()).replace('task/dumps/0', 'task/dumps/9');
     // ECS may take so long to know a task that it has started.
     minutes = 4;

@@ -83,7 +83,7 @@ describe('backing up a component in a Lambda', () => {
     expect(await vault.stat(artifacts[0]?.key ?? '')).toMatchObject({ size: artifacts[0]?.size });
   });
 
-  test('a Lambda’s backup step returns no secret, and ties the file’s encryption to its node and time', async () => {
+  test('a Lambda’s backup of identities has the node and time in its encryption context', async () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
@@ -95,7 +95,7 @@ describe('backing up a component in a Lambda', () => {
     });
   });
 
-  test('a repeated Lambda backup step fetches the data again, and keeps the first call’s file', async () => {
+  test('each retry of a Lambda’s backup step writes to a new file', async () => {
     const keys: unknown[] = [];
     for (let n = 0; n < 3; n++) {
       const handle = await captures().start(order('identities'));
@@ -158,7 +158,7 @@ describe('a component’s source on AWS', () => {
     });
   });
 
-  test('a Lambda knows only the kind and address of a database that is backed up outside AWS', () => {
+  test('a Lambda’s settings hold only the type and address of a database outside AWS', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
     expect(createCaptureSourceByKind({ elsewhere }, reach())).toEqual(elsewhere);
     expect(createCaptureSourceByKind(undefined, reach())).toBeUndefined();

@@ -199,7 +199,7 @@ describe('the RDS database to snapshot', () => {
     expect(created()).toHaveLength(0);
   });
 
-  test('the default RDS key is refused if snapshots must be copied, and a disabled key is reported', async () => {
+  test('an RDS backup is refused if the database’s KMS key is unusable for snapshot copies', async () => {
     const { KmsKeyId = '' } = rds.state.instances.get('ledger')?.shape ?? {};
     const address = { kind: 'instance', id: 'ledger' } as const;
     await expect(start(address, { isDefaultKey: async (key) => key === KmsKeyId })).rejects.toThrow('default key');

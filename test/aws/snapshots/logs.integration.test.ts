@@ -37,8 +37,8 @@ function remove(kind: 'instance' | 'cluster', id: string, resource: string): voi
   rds.state.retained.set(resource, { ...gone, name: id, deletedAt: time });
 }
 
-describe.each(SOURCES)('the log of an %s', (kind, id) => {
-  test('the point-in-time window runs from creation to a few minutes ago, within the retention period', async () => {
+describe.each(SOURCES)('point-in-time recovery of an RDS %s', (kind, id) => {
+  test('the RDS point-in-time recovery window is limited by database age and retention', async () => {
     const born = time;
     time += 3 * DAY;
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({
@@ -49,7 +49,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect(await createRestoreWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
-  test('a point-in-time restore of a deleted RDS database uses the newest with that name', async () => {
+  test('a point-in-time restore picks the latest of several deleted RDS databases with one name', async () => {
     const target = await captureRestoreTarget({ kind, id }, `${id}-back`, place);
     time += DAY;
     remove(kind, id, 'db-old');
@@ -63,7 +63,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     expect((await runRestoreSteps({ ...target, log }, place)).steps.at(-1)).toBe('done');
   });
 
-  test('an RDS database without point-in-time recovery data gives a named error', async () => {
+  test('looking up the recovery window of an unknown RDS database fails with SourceUnusable', async () => {
     const gone = { name: 'SourceUnusable', message: expect.stringContaining('no retained log') };
     await expect(createRestoreWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
     if (kind === 'instance') rds.addInstance(id, { BackupRetentionPeriod: 0 });

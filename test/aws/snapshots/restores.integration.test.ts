@@ -67,7 +67,7 @@ describe('restoring an RDS snapshot', () => {
     ]);
   });
 
-  test('Aurora Serverless v2 is restored with its capacity range, or a wide one for older backups', async () => {
+  test('an Aurora Serverless v2 cluster is restored with its capacity range', async () => {
     rds.addCluster('scaling', {
       DBClusterMembers: [{ DBInstanceIdentifier: 'scaled', IsClusterWriter: true }],
       ServerlessV2ScalingConfiguration: { MinCapacity: 2, MaxCapacity: 16 },
@@ -251,7 +251,7 @@ describe('storage, tags and log exports', () => {
     },
   );
 
-  test('an Aurora restore keeps the writer’s parameter group and tags, and lists omitted readers', async () => {
+  test('an Aurora restore keeps the writer instance’s parameter group and tags', async () => {
     const members = ['writer', 'reader'].map((id) => ({ DBInstanceIdentifier: id, IsClusterWriter: id === 'writer' }));
     rds.addCluster('aurora', { ...OWNED, DBClusterMembers: members });
     rds.addInstance('writer', { DBClusterIdentifier: 'aurora', MonitoringInterval: 30 });
@@ -263,7 +263,7 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
-  test('an RDS restore reports that it cannot restore cluster throughput or excess tags', async () => {
+  test('an RDS cluster restore lists the settings and tags that it could not carry over', async () => {
     const TagList = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n + 10}`, Value: '' }));
     const storage = { StorageType: 'gp3', Iops: 12_000, StorageThroughput: 750, AllocatedStorage: 500 };
     rds.addCluster('full', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', TagList, ...storage });

@@ -47,14 +47,14 @@ describe('snapshots of EBS volumes', () => {
     expect([...snapshots.values()]).toEqual(begun);
   });
 
-  test('volumes of several instances get one call per instance', async () => {
+  test('EBS volumes on different EC2 instances are snapshotted in separate calls', async () => {
     const { ec2, cut, creations } = fixture();
     ec2.volumes.set(SEQUENCER, { instance: 'i-00000002', device: '/dev/sdf' });
     expect([...(await cut([PARTICIPANT, SEQUENCER])).keys()]).toEqual([PARTICIPANT, SEQUENCER]);
     expect(creations()).toEqual(['CreateSnapshot', 'CreateSnapshot']);
   });
 
-  test('an unwanted snapshot of an EBS volume that was attached during the backup is deleted', async () => {
+  test('the stray snapshot of an unrelated EBS volume attached mid-backup is deleted', async () => {
     const { ec2, cut } = fixture();
     ec2.refuse = (action) => {
       if (action === 'CreateSnapshots') ec2.volumes.set('vol-0000000d', { instance: 'i-00000001', device: '/dev/sdi' });

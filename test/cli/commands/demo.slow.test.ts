@@ -147,7 +147,7 @@ const hasPostgres = () =>
     },
   );
 
-  test('without PostgreSQL or development packages, the demo skips the chain and says what is missing', async () => {
+  test('the demo skips the steps that need PostgreSQL or anvil if they are not installed', async () => {
     const args = [join(installed, 'dist/ledgerhold.js'), 'demo', '--pglite'];
     const { stdout, stderr } = await run(process.execPath, args, {
       cwd: folder,

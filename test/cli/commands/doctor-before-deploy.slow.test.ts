@@ -32,7 +32,7 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
       }),
     );
 
-  test('doctor before deployment needs no vault, and names what would make the deployment fail', async () => {
+  test('doctor reports problems with RDS instances before the stack is deployed', async () => {
     const { json, status } = await runDoctor();
     const expected = [
       { check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' },
@@ -56,7 +56,7 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
     );
   });
 
-  test('before deployment, doctor finds another network’s leftover vault, and a KMS key pending deletion', async () => {
+  test('before deployment, doctor reports a retained bucket or KMS key that cannot be reused', async () => {
     const kms = new KMSClient(ministack.connection);
     const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
     const { KeyMetadata } = await kms.send(new CreateKeyCommand({}));

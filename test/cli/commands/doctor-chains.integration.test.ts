@@ -145,7 +145,7 @@ describe('doctor', () => {
     expect(await complaints()).toMatchObject({ exit: 2, problems: expect.stringContaining(what) });
   });
 
-  test('doctor counts one node with two addresses once and says so, even if the addresses are secrets', async () => {
+  test('doctor detects two validator URLs that point to the same node', async () => {
     const monitor = await node();
     const one = await node();
     const twin = `${one.url.replace('127.0.0.1', 'LOCALHOST')}/`;
@@ -218,7 +218,7 @@ test('doctor warns if the off-site vault is the same as the primary vault', asyn
   );
 });
 
-test.each(['s3://backups/x', '$HOME/vault'])('backup creates no local folder named %s', async (folder) => {
+test.each(['s3://backups/x', '$HOME/vault'])('backup refuses %s as the path of a local vault', async (folder) => {
   const { url } = await node();
   await configure(url, [url]);
   const file = join(cwd, 'ledgerhold.yaml');

@@ -29,7 +29,7 @@ async function connect(text: string, outputs = 'outputs.json') {
   return runCli(['init', '--outputs', outputs, '--json'], { cwd });
 }
 
-test('adding the stack’s outputs makes a CDK-only config usable by the command line', async () => {
+test('`init --outputs` adds the deployed stack’s bucket and KMS keys to the config', async () => {
   expect(await connect(`network: acme\n${NODES}`)).toMatchObject({ exit: 0 });
   expect(config()).toContain(NODES);
   expect(parseConfig('ledgerhold.yaml', config())).toMatchObject({

@@ -52,7 +52,7 @@ describe('init', () => {
     expect(stdout).toMatch(/public-key-\w{8}\.pem +new/);
   });
 
-  test.each(['identity.txt', 'signing-key.pem'])('init writes no config if %s has unexpected content', async (name) => {
+  test.each(['identity.txt', 'signing-key.pem'])('init writes no config if %s holds an invalid key', async (name) => {
     await writeFile(join(cwd, name), 'mine', { mode: 0o600 });
     expect(await init()).toMatchObject({ exit: 2, stderr: expect.stringContaining(name) });
     expect(await read(name)).toBe('mine');
@@ -94,7 +94,7 @@ describe('placeholders in a generated config', () => {
     },
   );
 
-  test('placeholders that the last release’s init wrote are still detected', async () => {
+  test('unfilled placeholders are detected in a config from the previous release', async () => {
     expect(listPaths(await readReleased('splice-validator'))).toEqual(['encryption.recipients[0]']);
     expect(listPaths(await readReleased('splice-sv'))).toEqual([
       'encryption.recipients[0]',
@@ -105,7 +105,7 @@ describe('placeholders in a generated config', () => {
     expect(listPaths(chain)).toEqual(['monitor', 'validator']);
   });
 
-  test('unfilled config placeholders do not block a deployment if `cdk` does not read them', async () => {
+  test('config placeholders for stack outputs are allowed before deployment', async () => {
     const text = await readReleased('on-aws');
     expect(listPaths(text)).toContain('vault.s3.bucket');
     expect(findPlaceholders('', text)[0]?.message).toContain('init --outputs');

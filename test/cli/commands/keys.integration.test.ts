@@ -180,7 +180,7 @@ test('status reports a vault that belongs to another network', async () => {
 });
 
 describe('doctor', () => {
-  test('doctor asks for a separately stored copy of the public key, and compares it', async () => {
+  test('doctor fails if --public-key does not match the signing key', async () => {
     const readMessages = async (...args: string[]) =>
       ((await cli('doctor', ...args)).json()['findings'] as { check: string; level: string }[])
         .filter(({ check }) => check === 'signing')

@@ -49,7 +49,7 @@ test('an operator writes a report, and an auditor verifies it with only the publ
   expect(await audit(...key)).toMatchObject({ exit: 1, stdout: expect.stringMatching(/REPORT_CHANGED/) });
 });
 
-test('a report covers its last day, is unsigned for a vault given by address, and rejects bad input', async () => {
+test('`report` exits with 2 for invalid dates or conflicting options', async () => {
   await using fixture = await startChainCli(2, () => new Date('2026-11-20T00:00:00Z'));
   const { cli, cwd } = fixture;
   const before = await readdir(cwd);

@@ -70,7 +70,7 @@ async function backupOf(blocks: readonly Uint8Array[]): Promise<{ readonly exit:
 }
 
 describe('the chain of a consortium', () => {
-  test('a chain is exported, listed, verified with only a public key, and continued from its last block', async () => {
+  test('a chain’s second backup continues from the last block of the first', async () => {
     const first = await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     expect(first.json()).toMatchObject({ code: 'SEALED', node: 'consortium', seq: 1, head: { number: 19 } });
     expect(first.stderr).toContain('agreed on block 19');
@@ -164,7 +164,7 @@ describe('the chain of a consortium', () => {
     expect(JSON.stringify(verified.json())).toContain('chain/consortium/one-block-8-15.rlp.zst');
   });
 
-  test('given a genesis file, backup refuses under-signed blocks, and verify --deep names the signers', async () => {
+  test('given a genesis file, backup refuses blocks with too few validator signatures', async () => {
     const validators = await createMembers(4);
     const block = { protocol: 'qbft', validators } as const;
     const grown = await buildSealedChain(Array.from({ length: 20 }, () => block));
@@ -273,7 +273,7 @@ describe('the chain of a consortium', () => {
     expect([refused.exit, refused.stdout]).toEqual([2, expect.stringContaining('so they are one node')]);
   });
 
-  test('`plan` contacts none of a chain’s nodes, and doctor checks each one', async () => {
+  test('`plan` previews a chain’s backup without contacting its nodes', async () => {
     const planned = await cli('plan');
     expect(planned.json()).toMatchObject({
       code: 'PLANNED',

@@ -58,7 +58,7 @@ describe('blocks that the chain replaced after their backup', () => {
     expect(json).toMatchObject({ replaced: null, warnings: [], orphaned: [expect.any(String), expect.any(String)] });
   });
 
-  test('blocks replaced after their backup raise a day-long alarm, and show in status and verify', async () => {
+  test('a reorg of backed-up QBFT blocks raises an alarm that clears after a day', async () => {
     const { later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     const doctor = await network.run(2, 'doctor');
@@ -73,7 +73,7 @@ describe('blocks that the chain replaced after their backup', () => {
     expect(verified).toMatchObject({ exit: 0, json: { chains: [{ findings: [{ code: 'BLOCKS_REPLACED' }] }] } });
   });
 
-  test('blocks replaced after their backup can still be restored, by backup number or scheduled time', async () => {
+  test('a restore plan can use a chain backup taken before a reorg', async () => {
     const { earlier, later } = await backUpEarlier(qbft);
     await network.start([later, later]);
     await network.run(2, 'backup');
@@ -98,7 +98,7 @@ describe('blocks that the chain replaced after their backup', () => {
   });
 });
 
-test('backup advises waiting for a lagging RPC node only if validators have the last saved block', async () => {
+test('backup advises waiting for a lagging RPC node only if it can catch up from validators', async () => {
   const { earlier, later } = await backUpEarlier(qbft);
   const old = { ...earlier, head: 4 };
   const rebuilding = { ...later, head: 7 };

@@ -135,7 +135,7 @@ describe('chain verify', () => {
     });
   });
 
-  test('chain verify prints the first and last block, the block hash type, and the unchecked parent hash', async () => {
+  test('chain verify prints the number and hash of the first and last block', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
     expect(stdout).toContain(`first block   10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
     expect(stdout).toContain(`last block    19, ${chain.hashes[19]}`);
@@ -203,7 +203,7 @@ describe('chain verify', () => {
       'into a new file, with `besu blocks export --format=RLP` or `geth export`',
     ],
     ['-f it.age', Buffer.from('age-encryption.org/v1\n'), 'encrypted by age', "'./-f it.age'"],
-  ])('chain verify identifies %s and gives a remedy, without calling it damaged', async (name, bytes, is, remedy) => {
+  ])('chain verify reports %s as the wrong file format, not as damaged', async (name, bytes, is, remedy) => {
     writeFileSync(join(cwd, name), bytes);
     const { exit, json } = await verify('a.rlp', `./${name}`);
     expect([exit, json()]).toMatchObject([
@@ -241,7 +241,7 @@ describe('chain verify', () => {
     expect((await verify('split')).json()).toMatchObject({ code: 'PROVEN', blocks: 10, files: [{ file: 'split/x' }] });
   });
 
-  test('chain verify asks for the other parts of a split file, and verifies whole files with such names', async () => {
+  test('chain verify asks for the other parts if given one part of a split file', async () => {
     const whole = Buffer.concat(chain.blocks);
     writeFileSync(join(cwd, 'pieces.rlp.ab'), whole.subarray(5000));
     const { exit, json } = await verify('pieces.rlp.ab');

@@ -60,7 +60,7 @@ describe('lightning replica', () => {
     await expect(second.ended).rejects.toThrow('stopped');
   });
 
-  test('a Lightning replica on a new machine waits for the vault, and loads its state from it', async () => {
+  test('a Lightning replica on a new machine loads its state from the vault', async () => {
     const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'identity.txt'), identity);
     const key = generatePrivateKey();
@@ -87,7 +87,7 @@ describe('lightning replica', () => {
     { args: ['--node', `../x=${'0'.repeat(64)}`], message: /it is NAME=PIN/ },
     { args: ['--node', `a=${'0'.repeat(64)}`, '--listen', 'here'], message: /it is HOST:PORT/ },
     { args: ['--node', `a=${'0'.repeat(64)}`, '--compact-at', '-1'], message: /greater than 0/ },
-  ])('lightning replica refuses $args', async ({ args, message }) => {
+  ])('lightning replica rejects the invalid arguments $args', async ({ args, message }) => {
     await expect(started(args)).rejects.toThrow(message);
   });
 });

@@ -116,7 +116,7 @@ describe('lightning restore', () => {
     await plugin.close();
   });
 
-  test('lightning restore never replaces a database, or writes one next to another’s journal', async () => {
+  test('lightning restore refuses a folder with an existing SQLite database or journal', async () => {
     await setUp('new');
     for (const name of ['lightningd.sqlite3', 'lightningd.sqlite3-journal']) {
       writeFileSync(join(folderOf('new'), name), 'precious');
@@ -127,7 +127,7 @@ describe('lightning restore', () => {
     await old.append(addsChannel(NEWEST + 1));
   });
 
-  test('lightning restore refuses without its replica, and advises closing channels if it is lost', async () => {
+  test('lightning restore advises closing channels if the replica is lost', async () => {
     await setUp('new');
     await server.close();
     expect(await on('new', 'restore')).toMatchObject({ code: 'PLACE_AWAY', places: ['replica'] });
@@ -151,7 +151,7 @@ describe('lightning restore', () => {
   });
 
   test.each([[[]], [[NEWEST + 9]]])(
-    'lightning restore refuses another node’s queued changes with versions %j, and changes nothing',
+    'lightning restore refuses a write queue that belongs to another node (versions %j)',
     async (versions) => {
       await old.allowSpool();
       await setUp('new');
@@ -300,7 +300,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'snapshot')).toMatchObject({ code: 'STORED', version: NEWER });
   });
 
-  test('a restored Lightning node keeps running if the old node also ran, and the old one is warned', async () => {
+  test('lightning check warns the original node if it kept running after a restore elsewhere', async () => {
     await old.close();
     await setUp('new');
     await on('new', 'restore');
@@ -314,7 +314,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'status')).toMatchObject({ code: 'IN_STEP' });
   });
 
-  test('lightning restore warns of an unknown shutdown if the node wrote after reporting a clean stop', async () => {
+  test('lightning restore does not trust a clean shutdown that was followed by more writes', async () => {
     await old.report({ version: NEWEST, isStopped: true });
     expect(await on('old', 'status')).toMatchObject({ isStopped: true });
     await old.append(addsChannel(NEWEST + 1));
@@ -328,7 +328,7 @@ describe('a replica that has seen evidence of a newer state', () => {
 });
 
 describe('lightning records', () => {
-  test('`lightning records` exports an old database for reading, in a form that lightningd cannot use', async () => {
+  test('`lightning records` exports a backup to a SQLite file for inspection only', async () => {
     const vault = join(cwd, 'vault');
     await ship(vault, NEWEST);
     const from = ['--node', 'shop', '--vault', vault, '--identity', 'identity.txt'];
@@ -438,7 +438,7 @@ describe('lightning status', () => {
     expect(text[1]).toContain('Keep the node running');
   });
 
-  test('lightning status reports damage in the vault, and reports when it was uploaded again', () => {
+  test('lightning status fails for a damaged vault until the data is uploaded again', () => {
     const damage = { entries: ['entry 3 is missing'], foundAt: '2026-01-02T00:00:00Z' };
     const vault = { url: 's3://backups', checkedAt: '2026-01-02T00:00:00Z', newest: 5, next: 2, damage };
     const { text, ...outcome } = statusOf({ ...found, vault });

@@ -116,7 +116,7 @@ describe('lightning setup and check', () => {
     await expect(run(defineSetup, '--replica', `a:1=${pin}`, '--replica', `b:1=${pin}`)).rejects.toThrow('once');
   });
 
-  test('lightning setup leaves settings that it cannot read as they are', async () => {
+  test('lightning setup does not overwrite a malformed settings file', async () => {
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, SETTINGS_FILE), '{"node":');
     const remedy = expect.stringContaining('Correct the file');
@@ -182,7 +182,7 @@ describe('lightning setup and check', () => {
     });
   });
 
-  test('lightning check refuses to start a node that was restored elsewhere, and says if it is newer', async () => {
+  test('lightning check refuses to start a node that was restored on another machine', async () => {
     await setUp();
     await store(3);
     const { replica: address, ...own } = await readSettings(folder);

@@ -78,7 +78,7 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     { folder: './vault' },
     { s3: { bucket: 'vault', region: 'eu-central-1' } },
     { s3: { ...OURS, endpoint: 'http://127.0.0.1:9' } },
-  ])('uploads to consortium members are refused if the vault %j implies no IAM role on AWS', async (vault) => {
+  ])('uploads to members are refused if no IAM role can be derived from the vault %j', async (vault) => {
     const destination = await opened(vault);
     const named = { name: 'OperatorAccountMissing', kind: 'usage', remedy: expect.stringContaining('docs/deliver.md') };
     await expect(destination.check()).rejects.toMatchObject(named);

@@ -70,7 +70,7 @@ const check = async (faults: { name: string; message: string; remedy: string }[]
 };
 
 describe('members of a deployed network', () => {
-  test('on AWS, `members check` and `deliver` only start the work, and do not claim it finished', async () => {
+  test('on AWS, `members check` and `deliver` run asynchronously and say so', async () => {
     const added = await cli('members', 'add', 'bank-a', '--deliver');
     expect(added.json()).toMatchObject({ code: 'CHECK_ASKED', state: 'invited', environmentBackupTarget: true });
     expect(starts()).toEqual(['bank-a_2']);
@@ -139,7 +139,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toEqual([...started, 'bank-a_5']);
   });
 
-  test('each change to a consortium member starts one bucket check, even if the command is repeated', async () => {
+  test('repeating a `members` command starts no duplicate Step Functions execution', async () => {
     for (let n = 0; n < 2; n += 1) {
       const execution = expect.stringMatching(/:execution:ledgerhold-acme_Deliveries:bank-a_\d{8}T\d{4}_2$/);
       expect((await cli('members', 'add', 'bank-a', '--deliver')).json()).toMatchObject({
@@ -187,7 +187,7 @@ describe('members of a deployed network', () => {
     expect(starts()).toHaveLength(before.length + 1);
   });
 
-  test('consortium members with folders get their files locally, while AWS uploads to the others', async () => {
+  test('`deliver` copies to members’ folders locally, and leaves their buckets to Step Functions', async () => {
     await cli('members', 'add', 'bank-a', '--deliver');
     await check([]);
     expect((await cli('members', 'add', 'bank-b', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });

@@ -61,7 +61,7 @@ const failCheck = (name: string) =>
     },
   });
 
-test('a consortium member needs no config to get a template, register, receive files, pause and leave', async () => {
+test('a consortium member’s self-service commands work without a config file', async () => {
   expect(await member('status')).toMatchObject({ exit: 0, code: 'NOT_REGISTERED' });
   expect(await member('template', '--for', 'terraform')).toMatchObject({
     prefix: 'ledgerhold/acme/bank-a/',
@@ -145,7 +145,7 @@ test('a rejected AWS signature is reported without showing the session token', a
   expect(stderr).toMatch(/execute-api:Invoke/);
 });
 
-test('the member API client retries throttling, ignores new fields, and rejects redirects and HTML', async () => {
+test('`member status` retries after HTTP 429, but fails on a redirect or an HTML response', async () => {
   await member('register', ...BUCKET, '--no-wait');
   const { status } = (await member('status')) as unknown as { status: { totals: object } };
   const answers: [number, string][] = [

@@ -181,7 +181,7 @@ const widened = ({ Version, Statement }: PolicyDocument): PolicyDocument => {
   return { Version, Statement: [...Statement, { ...WIDE, Resource }] };
 };
 
-describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind, parse, plainly, fully) => {
+describe.each(TEMPLATES)('a consortium member’s bucket template for %s', (kind, parse, plainly, fully) => {
   let plain: MemberPolicies;
   let full: MemberPolicies;
   beforeAll(async () => {
@@ -201,7 +201,7 @@ describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind
     expect((await evaluateCases(full.bucketPolicy, [...DENIED, S3_KEYS])).allowed).toEqual([]);
   });
 
-  test('our upload role gains nothing from a broader statement in the same bucket policy', async () => {
+  test('a member’s bucket policy still restricts our upload role if a broad Allow is added', async () => {
     const ofTheRole = [...DENIED, READ].filter(([, { by }]) => by === DELIVERY || by === SESSION);
     expect(ofTheRole.length).toBeGreaterThanOrEqual(20);
     expect((await evaluateCases(widened(plain.bucketPolicy), ofTheRole)).allowed).toEqual([]);
@@ -326,7 +326,7 @@ describe('ledgerhold members policy', () => {
     });
   });
 
-  test('with the Region in resource names, `members policy` uses that Region’s role, bucket and stack', async () => {
+  test('with `regionInNames`, `members policy` puts the Region in resource names', async () => {
     const further = CONFIG.replace(`region: ${REGION} }`, 'region: us-east-1, regionInNames: true }');
     await writeFile(join(cwd, 'further.yaml'), further);
     const ours = role(OPERATOR, 'ledgerhold-acme_us-east-1_Delivery');
@@ -344,7 +344,7 @@ describe('ledgerhold members policy', () => {
     expect(formed.Resources.Bucket.Properties.BucketNamePrefix).toBe('ledgerhold-us-east-1-acme-bank-c');
   });
 
-  test('`members policy` says what an existing KMS key must allow, since its template leaves it alone', async () => {
+  test('`members policy` prints the statement to add to an existing KMS key’s policy', async () => {
     const args = ['--for', 'cloudformation', ...BANK_C, '--kms', KEY];
     const { keyStatement } = (await cli(...args, '--json')).json();
     expect((await cli(...args)).stderr).toContain(JSON.stringify(keyStatement));
@@ -374,7 +374,7 @@ describe('ledgerhold members policy', () => {
     [[], '--bucket'],
     [[...NAMED, '--kms'], '--kms ARN'],
     [[...NAMED, '--object-lock-days', '3'], '--object-lock-days'],
-  ])('members policy refuses to print only the policy with %j', async (args, named) => {
+  ])('`members policy --for json` exits with 2 for the options %j', async (args, named) => {
     const { exit, stderr } = await cli('--for', 'json', ...BANK_C, ...args);
     expect(exit).toBe(2);
     expect(stderr).toContain(named);
@@ -401,7 +401,7 @@ describe('ledgerhold members policy', () => {
   });
 });
 
-test('members policy for a non-AWS server prints the user’s permissions and what cannot be enforced', async () => {
+test('`members policy` prints an upload-only user policy for a non-AWS S3 server', async () => {
   const there = ['--member', 'bank-c', '--endpoint', 'https://s3.bank-c.example', '--bucket', 'ledger'];
   const { exit, stdout, stderr } = await cli('--for', 'json', ...there);
   expect(exit).toBe(0);

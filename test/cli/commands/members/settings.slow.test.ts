@@ -33,7 +33,7 @@ const sealAnother = async () => {
 };
 
 describe('the operator changes a member’s settings', () => {
-  test('a paused consortium member is not suspended, and gets exactly the missing files on resuming', async () => {
+  test('a paused consortium member receives the files it missed once it is unpaused', async () => {
     await cli('deliver');
     expect((await cli('members', 'set', 'bank-a', '--no-target')).json()).toMatchObject({
       ok: true,
@@ -90,7 +90,7 @@ describe('the operator changes a member’s settings', () => {
     expect(await versions()).toBe(before);
   });
 
-  test('a consortium member’s settings cannot be changed after it left, and never lift a suspension', async () => {
+  test('`members set` cannot reactivate a suspended or removed consortium member', async () => {
     await cli('members', 'suspend', 'bank-a');
     expect((await cli('members', 'set', 'bank-a', '--target')).json()).toMatchObject({ code: 'SUSPENDED' });
     await cli('members', 'remove', 'bank-a');

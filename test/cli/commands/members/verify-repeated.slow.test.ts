@@ -35,7 +35,7 @@ const getFindings = ({ json }: Awaited<ReturnType<typeof verify>>) => (json() as
 const codes = (result: Awaited<ReturnType<typeof verify>>) => getFindings(result).map(({ code }) => code);
 
 describe('a member that verifies repeatedly', () => {
-  test('verify accepts backups added since its last run, and saves how far it got', async () => {
+  test('`verify --remember` accepts and records backups added since its last run', async () => {
     await member('bank-a', 2);
     const first = await visit('bank-a');
     expect(first).toMatchObject({ exit: 0 });
@@ -53,7 +53,7 @@ describe('a member that verifies repeatedly', () => {
   test.each([
     ['shorter', 2],
     ['gone', 0],
-  ])('verify detects a backup history that is %s, and keeps its earlier state file', async (_, upTo) => {
+  ])('`verify --remember` reports a rollback if the backup history is now %s', async (_, upTo) => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -70,7 +70,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe(before);
   });
 
-  test('verify detects that the backups it saw last time were replaced', async () => {
+  test('`verify --remember` detects backups that were replaced since its last run', async () => {
     await member('bank-a');
     await visit('bank-a');
     const before = await memory();
@@ -103,7 +103,7 @@ describe('a member that verifies repeatedly', () => {
     expect(await memory()).toBe('{"format":"ledgerhold/seen/1"');
   });
 
-  test('of two concurrent verify runs, the one that saw more backups keeps its state file', async () => {
+  test('concurrent `verify --remember` runs save the longest backup history', async () => {
     await member('early', 2);
     await member('late');
     const ends = await Promise.all(['late', 'early', 'late', 'early'].map(visit));
@@ -112,7 +112,7 @@ describe('a member that verifies repeatedly', () => {
     expect(JSON.parse(await memory())).toMatchObject({ chains: [{ seals: [{}, {}, { seq: 3 }] }] });
   });
 
-  test('verify reports that a concurrent run saw different backups, and keeps that run’s state file', async () => {
+  test('`verify --remember` fails if a concurrent run saved a conflicting backup history', async () => {
     await member('bank-a');
     await member('other', 3, forked);
     await visit('other');

@@ -90,7 +90,7 @@ if (binary === undefined) {
       expect(foreign.json()).toMatchObject({ error: { name: 'VaultUnavailable' } });
     });
 
-    test('verify compares a consortium member’s bucket with another’s state file or manifests', async () => {
+    test('`verify --compare` detects that two consortium members’ backups have diverged', async () => {
       expect((await verify('bank-b')).exit).toBe(0);
       const byFile = await verify('bank-a', '--quick', '--compare', 'bank-b.json');
       expect(byFile.exit).toBe(1);

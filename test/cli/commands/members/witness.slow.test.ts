@@ -76,7 +76,7 @@ describe('a witness on one machine', () => {
     expect([found.exit, JSON.stringify(found.json())]).toEqual([1, expect.stringContaining(`"${code}"`)]);
   });
 
-  test('manifests alone reveal backups that were rolled back, or differ from another consortium member’s', async () => {
+  test('verify detects a rolled-back or forked backup history from manifests alone', async () => {
     await grow();
     const visit = (...args: string[]) => verify('bank-a', '--no-chain-files', ...args);
     expect((await visit('--remember', 'seen.json')).exit).toBe(0);
@@ -98,7 +98,7 @@ describe('a witness on one machine', () => {
     expect([fork.exit, JSON.stringify(fork.json())]).toEqual([1, expect.stringContaining('HISTORY_FORKED')]);
   });
 
-  test('a consortium member that had only manifests gets just the missing block files on opting in', async () => {
+  test('a consortium member that turns on --chain-files receives the earlier block files', async () => {
     expect((await cli('members', 'set', 'bank-a')).json()).toMatchObject({ error: { name: 'UsageError' } });
     expect((await cli('members', 'set', 'bank-a', '--chain-files')).json()).toMatchObject({
       ok: true,

@@ -32,7 +32,7 @@ describe('after a restore in RDS', () => {
   test.each([
     ['from a backup', []],
     ['to a point in time', ['--at', 'latest']],
-  ])('after a restore %s, backups refuse the old RDS instance until the new one is deployed', async (_, choice) => {
+  ])('after a restore %s, backups refuse the replaced RDS instance', async (_, choice) => {
     await using network = await startBank();
     const { stdout } = await restore(network, 'plan.json', ...choice);
     expect(stdout).toMatch(/npx cdk deploy --all[^]*enable the schedule again/);
@@ -52,7 +52,7 @@ describe('after a restore in RDS', () => {
     expect((await network.cli('status', '--json')).json()['warnings']).toEqual([]);
   });
 
-  test('doctor fails while the config names the old instance, and warns until the new one has a backup', async () => {
+  test('after a restore, doctor reports a config that still names the old RDS instance', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     expect((await network.cli('doctor')).stdout).toContain('SourceReplaced');
@@ -84,7 +84,7 @@ describe('after a restore in RDS', () => {
     expect(await network.cli('verify', '--all')).toMatchObject({ exit: 0 });
   });
 
-  test('a second RDS restore replaces the instance in use, even from the original instance’s backup', async () => {
+  test('a second RDS restore replaces the instance that the first restore created', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -100,7 +100,7 @@ describe('after a restore in RDS', () => {
     expect(await undo('first.json')).toMatchObject({ stderr: expect.stringContaining('RDS has no ledger to go back') });
   });
 
-  test('after reapplying an earlier restore plan, backups refuse the RDS instance from the later one', async () => {
+  test('backups refuse an RDS instance that was replaced by reapplying an older restore plan', async () => {
     await using network = await startBank();
     await network.backUp('bank');
     await restore(network, 'first.json');
@@ -123,7 +123,7 @@ describe('after a restore in RDS', () => {
     expect(await network.backUp('bank')).toMatchObject({ set: 'bank/2' });
   });
 
-  test('if the vault logs only part of a restore, backups refuse the old RDS instance, but later only warn', async () => {
+  test('backups refuse a replaced RDS instance even if the restore log is incomplete', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
     const log = join(network.folder, 'vault/restores/bank');
@@ -142,7 +142,7 @@ describe('after a restore in RDS', () => {
     expect(await readWarnings()).toEqual([]);
   });
 
-  test('a storage setting that RDS refuses is reported by each `restore apply`, but does not stop it', async () => {
+  test('`restore apply` skips and reports a storage setting that RDS rejects', async () => {
     await using network = await startBank({ StorageType: 'io2', Iops: 9000 });
     network.rds.onCall(({ params }) => ('Iops' in params ? { code: 'StorageTypeNotSupported' } : undefined));
     const named = /StorageTypeNotSupported.*by hand: storage type io2; 9000 IOPS/;
@@ -155,7 +155,7 @@ describe('after a restore in RDS', () => {
   test.each([
     [4000, 4000, []],
     [105, undefined, [expect.stringContaining('ledger-bank-1 --max-allocated-storage 110')]],
-  ])('an RDS storage autoscaling limit of %i GiB is restored, or else reported', async (limit, set, dropped) => {
+  ])('an RDS restore keeps a storage autoscaling limit of %i GiB if it is valid', async (limit, set, dropped) => {
     await using network = await startBank({ MaxAllocatedStorage: limit });
     await network.cli('restore', 'plan', '--out', 'plan.json');
     const { json } = await network.cli('restore', 'apply', 'plan.json', '--fenced', '--json');

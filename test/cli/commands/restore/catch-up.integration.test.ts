@@ -87,7 +87,7 @@ test('a changed file in the off-site vault fails verify, and `catch-up` copies n
   );
 });
 
-test('a rolled-back vault sends nothing to a consortium member with newer backups, and recovers them', async () => {
+test('`deliver` sends nothing if a consortium member has newer backups than our vault', async () => {
   await mkdir(join(cwd, 'a'));
   await run('members', 'add', 'bank-a', '--folder', join(cwd, 'a'), '--deliver');
   await run('deliver');

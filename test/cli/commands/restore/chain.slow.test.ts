@@ -92,7 +92,7 @@ describe('restore plan of a chain', () => {
     ['1.13.15', '{"config":{"clique":{"period":1}}}', undefined],
     ['1.17.8', '{"config":{"terminalTotalDifficulty":0}}', undefined],
     ['nothing', '{"config":{"ethash":{}}}', 'geth 1.14 and later support only proof of stake'],
-  ])('a chain’s restore plan says whether geth %s and %s are compatible, and apply refuses early', async (...it) => {
+  ])('a chain’s restore plan warns only if geth %s may not support the genesis %s', async (...it) => {
     const [version, genesis, hazard] = it;
     await writeFile(join(folder, 'version.json'), genesis);
     const geth = ['--binary', client.binary, '--genesis', 'version.json'];
@@ -235,7 +235,7 @@ describe('restore apply of a chain', () => {
     expect(existsSync(join(folder, 'from-damaged', 'chain.rlp'))).toBe(false);
   });
 
-  test('a chain restore fails if a file has the same blocks but other bytes than the manifest says', async () => {
+  test('a chain restore rejects a recompressed block file, since its checksum differs', async () => {
     await cp(join(folder, 'vault'), join(folder, 'packed-anew'), { recursive: true });
     await plan('packed-anew', 'packed-anew.json');
     const file = join(folder, 'packed-anew/chain/consortium/one-block-4-7.rlp.zst');
@@ -326,7 +326,7 @@ nodes:
   const drill = (env: Readonly<Record<string, string>> = {}) =>
     cli(['drill', '--dir', 'drills'], { TOY_HEAD: headNow(), ...env });
 
-  test('a chain’s restore test uses the config’s settings, stores a signed result, and cleans up', async () => {
+  test('a chain’s restore test stores a signed result in the vault', async () => {
     const { exit, json } = await drill();
     expect([exit, json()]).toMatchObject([
       0,
