@@ -66,7 +66,7 @@ test.each([
   expect(listFlags(current)).toEqual(listFlags(old));
 });
 
-test('a restore test refuses the options that choose a part of a backup', async () => {
+test('`restore test` rejects --only as a usage error', async () => {
   const { exit, stderr } = await runCli(['restore', 'test', '--only', 'participant'], { cwd });
   expect(exit).toBe(2);
   expect(stderr).toContain('neither --only nor --to');

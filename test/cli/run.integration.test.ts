@@ -50,7 +50,7 @@ describe('the command line', () => {
     ['a value that is none of the choices', ['backup', '--reason', 'boredom']],
     ['a missing argument', ['show']],
     ['an argument too many', ['sets', 'one', 'two']],
-  ])('%s exits with 2 and says what to do', async (_what, args) => {
+  ])('a command line with %s exits with 2 and a usage error', async (_what, args) => {
     const { exit, stdout, stderr } = await runCli(args, { cwd });
     expect(exit).toBe(2);
     expect(stdout).toBe('');

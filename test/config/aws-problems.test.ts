@@ -86,7 +86,7 @@ test.each([
   ['vault', { azure: { account: 'acme', container: 'backups' } }],
   ['secondVault', { gcs: { bucket: 'backups' } }],
   ['secondVault', { azure: { account: 'acme', container: 'backups' } }],
-])('with `aws`, the %s %j is refused', (key, location) => {
+])('an AWS deployment rejects Google or Azure storage: %s %j', (key, location) => {
   expect(() => parse([canton('n')], { aws, [key]: location })).toThrow(
     new RegExp(`${key}.*cannot write to Google or Azure`),
   );
@@ -122,7 +122,7 @@ describe('copies in the second vault', () => {
   test.each([
     ['identities', validator('https://v.example.com/api/validator')],
     ['dumps', canton('n', { vpc, fargate: {}, components: { participant: { postgres: { url: secret } } } })],
-  ])('off-site copies of %s that only the main account’s KMS key opens get a warning', async (_, node) => {
+  ])('a config gets a warning if only the main account’s KMS key can decrypt off-site %s', async (_, node) => {
     const secondVault = { s3: { bucket: 'second', ...other }, retention: keep };
     const warn = (encryption?: object) => summarize(parse([node], { aws, secondVault, encryption }));
     expect(warn()).toEqual(['warn no-recipients acme']);
@@ -150,7 +150,7 @@ describe('subnets in another order', () => {
     return { stacks, problems: summarize(config, { isDeploying: true }) };
   };
 
-  test('reordering subnets moves no node to another stack, and `cdk` warns if they were deployed separately', () => {
+  test('nodes with the same subnets in a different order share a stack, with a warning', () => {
     expect(group(vpc)).toEqual({ stacks: [['a', 'b']], problems: [] });
     expect(group(reordered)).toEqual({ stacks: [['a', 'b']], problems: ['warn vpc-order b'] });
   });

@@ -21,7 +21,7 @@ const sourcesOf = (identities: string, more = '') =>
   getCaptureSources(parseConfig('ledgerhold.yaml', config(identities, more)))['validator-1'];
 const auth = `tokenUrl: https://auth.example.com/token, clientId: backup`;
 
-test('a Lambda can fetch identities over HTTPS with a secret from Secrets Manager, but cannot dump databases', () => {
+test('a Lambda can back up Splice node identities over HTTPS, but cannot dump databases', () => {
   const sources = sourcesOf(
     `{ url: 'https://v.example.com/api', auth: { ${auth}, clientSecret: { secretsManager: '${ARN}' } } }`,
   );
@@ -44,7 +44,7 @@ test.each([
     'with a secret of this machine',
     `{ url: 'https://v.example.com', auth: { ${auth}, clientSecret: { env: SECRET } } }`,
   ],
-])('identities %s cannot be fetched by a Lambda', (_, identities) => {
+])('a Lambda cannot back up Splice node identities %s', (_, identities) => {
   expect(sourcesOf(identities)?.['identities']).toMatchObject({ elsewhere: { kind: 'identities' } });
 });
 

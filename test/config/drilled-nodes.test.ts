@@ -37,7 +37,7 @@ test('AWS runs restore tests for nodes with databases in RDS', () => {
   expect(drilled({})).toEqual([['in-rds', true]]);
 });
 
-test('AWS restore tests also cover nodes that ECS tasks dump, if allowed to decrypt backups', () => {
+test('restore tests on AWS include dumps made on ECS if decryption is allowed', () => {
   expect(drilled({ open: true })).toEqual([
     ['in-rds', true],
     ['in-tasks', false],

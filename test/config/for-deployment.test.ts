@@ -18,7 +18,7 @@ test('vault, signing and encryption settings are optional for a deployment, but 
   expect(problems().toSorted()).toEqual(['encryption is missing', 'signing is missing', 'vault is missing']);
 });
 
-test('settings that a deployment does not need are still validated', () => {
+test('`cdk deploy` rejects an invalid encryption setting, even though it is optional', () => {
   const text = `network: acme\nencryption: nine\n${NODE}\n`;
   expect(() => parseConfigForCdkDeploy('ledgerhold.yaml', text)).toThrow(/ledgerhold.yaml:2:13 encryption: /);
 });
@@ -29,7 +29,7 @@ test.each(['', 'a text', '[1, 2]'])('a file with "%s" is refused as an invalid c
   );
 });
 
-test('a self-registering consortium member needs no bucket in the config, and a partial one is refused', () => {
+test('a consortium member’s config may omit the bucket, but a bucket needs a Region', () => {
   const member = (more: string) =>
     `network: acme\n${NODE}\nmembers: [{ id: bank-a, account: '222222222222'${more} }]\n`;
   expect(parseConfigForCdkDeploy('ledgerhold.yaml', member('')).members).toHaveLength(1);

@@ -212,7 +212,7 @@ test.each([
   ['s3: { bucket: backups, endpoint: "localhost:9000" }', 'write a web address'],
   ['s3: { bucket: backups, credentials: { accessKeyId: { env: A }, secretAccessKey: hunter2 } }', '{ env: NAME }'],
   ['folder: *hunter2', 'in quotes'],
-])('the config parser says how to correct the vault { %s }, and quotes no secret', (vault, remedy) => {
+])('the error for the invalid vault setting { %s } gives a fix, and leaks no secret', (vault, remedy) => {
   const problems = JSON.stringify(problemsOf(`${splice}\nsecondVault: { ${vault} }\n`));
   expect(problems).toContain(remedy);
   expect(problems).not.toContain('hunter2');

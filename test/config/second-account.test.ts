@@ -29,7 +29,7 @@ test('the config for recovering in the second AWS account names no KMS key of th
   });
 });
 
-test('a recovery config for another Region of the same account puts that Region in IAM role names', () => {
+test('IAM role names include the Region when recovering to another Region of the same account', () => {
   expect(moveToSecondAccount(createConfig('111111111111', 'eu-west-1'))?.aws.regionInNames).toBe(true);
 });
 

@@ -82,7 +82,7 @@ test.each([
     'cantonbft: { rds: a }',
     ['cantonbft: no sequencer is in this node, so no backup can verify that they are consistent.'],
   ],
-])('%s: warnings say what a backup cannot verify', (components, warnings) => {
+])('a node with %s gets a warning for each consistency check that cannot run', (components, warnings) => {
   const node = parsed(components);
   if (node === undefined || !isSetNode(node)) throw new Error('no node');
   expect(getTopologyWarnings(getComponents(node, []), canton)).toEqual(warnings);
@@ -100,7 +100,7 @@ describe('a node whose writers are stopped', () => {
     expect(problemsOf(components)).toEqual([expect.stringContaining('stop what writes to them with `quiesce`')]);
   });
 
-  test('if backups stop the node, each RDS database needs an address to check for writers', () => {
+  test('a cold backup of an RDS database needs a connection URL to check for writers', () => {
     const components = `participant: { rds: db }, sequencer: { ${db} }`;
     expect(problemsOf(components, quiesce)).toEqual([
       `${at}.participant: with \`quiesce\`, a run checks that nothing writes to this database. Give its user and name: positions: { url: … }`,

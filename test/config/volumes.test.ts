@@ -18,7 +18,7 @@ ${more}
 `,
   );
 
-test.each(['', '    quiesce: { stop: ./stop.sh, start: ./start.sh }'])('a volume is accepted with "%s"', (quiesce) => {
+test.each(['', '    quiesce: { stop: ./stop.sh, start: ./start.sh }'])('the config accepts volume snapshots with or without stopping the node: "%s"', (quiesce) => {
   const node = parsed('canton', quiesce).nodes[0];
   expect(node).toMatchObject({ components: { participant: { postgres: { volume: { readyWithin: 3600 } } } } });
 });

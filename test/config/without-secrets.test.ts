@@ -27,7 +27,7 @@ test.each([
   'psql postgres://admin:my@hunter2@db/app',
   'curl https://db/hook?sig=hunter2',
   'curl https://db/v3/0123456789abcdefhunter2',
-])('the secret in `%s` is masked, and its location is reported', (via) => {
+])('config redaction masks the secret in `%s`, and names the setting', (via) => {
   const { text, omitted } = removeSecrets(createConfig(via));
   expect(text).not.toContain('hunter2');
   expect(omitted).toContain('nodes[0].components.participant.postgres.via');

@@ -107,7 +107,7 @@ function testNoOverwrite(the: () => DestinationUnderTest): void {
     expect(await the().held('twice')).toEqual(toBytes('once'));
   });
 
-  test('an upload keeps an existing object with other bytes, and reports neither a match nor a write', async () => {
+  test('an upload to a consortium member never overwrites an object with different content', async () => {
     await the().plant('planted', toBytes('theirs'));
     const outcome = await put(the(), 'planted', toBytes('ours')).then(
       (stored) => stored.outcome,
@@ -195,7 +195,7 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
 }
 
 function testReadBack(the: () => DestinationUnderTest): void {
-  test('a read returns what was stored, or undefined for a missing object', async () => {
+  test('an object uploaded to a consortium member can be read back', async () => {
     const { destination } = the();
     await put(the(), 'read/back', toBytes('read me'));
     const read = await destination.read?.('read/back', never);
@@ -205,7 +205,7 @@ function testReadBack(the: () => DestinationUnderTest): void {
 }
 
 function testReadDenied(the: () => DestinationUnderTest): void {
-  test('reading a forbidden object returns undefined, like a missing one', async () => {
+  test('reading from a consortium member’s storage treats access denied as not found', async () => {
     await put(the(), 'read/closed', toBytes('closed'));
     expect(await the().destination.read?.('read/closed', never)).toBeUndefined();
     expect(await the().destination.read?.('read/absent', never)).toBeUndefined();

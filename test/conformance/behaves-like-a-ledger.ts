@@ -8,7 +8,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const parseSampleNode = () => ledger.node?.parse(sample) as unknown as SetNode;
 
   describe(`${name} behaves like a ledger`, () => {
-    test('a ledger adapter uses one name for itself, its protocol and its nodes in the config', () => {
+    test('a ledger adapter’s name matches its `protocol` value in the config', () => {
       expect(protocol.name).toBe(name);
       expect(parseSampleNode().protocol).toBe(name);
     });
@@ -28,7 +28,7 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
       }
     });
 
-    test('a ledger adapter has a Lambda backup function for each component that it fetches on AWS', () => {
+    test('every ledger adapter has a Lambda handler for its non-database backups on AWS', () => {
       const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
       for (const { component, onAws } of ledger.fetched?.({ ...parseSampleNode(), vpc }) ?? []) {
         if (!('fetched' in onAws)) continue;

@@ -13,7 +13,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     const declared = Object.keys(protocol.roles);
     const sampled = Object.entries(samples);
 
-    test('a ledger protocol’s backup order and rules mention only component roles that it declares', () => {
+    test('a ledger protocol’s rules refer only to component types that it declares', () => {
       const named = [
         ...protocol.order.flat(),
         ...protocol.laws.flatMap(({ lower, upper }) => [lower.role, upper.role]),
@@ -41,7 +41,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(new Set(questions).size).toBe(questions.length);
     });
 
-    test('a protocol describes the maximum backup age, what a restore loses and the steps after it', () => {
+    test('every ledger protocol declares a maximum backup age and restore guidance', () => {
       const { maxAgeDays, maxAgeReason, loses, after } = protocol.restore;
       expect(maxAgeDays).toBeGreaterThan(0);
       expect(protocol.everyHours).toBeGreaterThan(0);

@@ -89,7 +89,7 @@ function testWriteOnce(the: () => Vault): void {
     expect(await the().stat(key)).toMatchObject({ key, size });
   });
 
-  test('an empty body and empty chunks are stored like any others', async () => {
+  test('the vault accepts empty objects, and streams with empty chunks', async () => {
     expect(await the().putOnce('put/empty', new Uint8Array())).toBe(true);
     expect(await the().get('put/empty')).toHaveLength(0);
     await the().writeOnce(
@@ -150,7 +150,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
     },
   );
 
-  test.each([0, 100, 12_000_000])('an abort after %i bytes ends a write whose source is stalled', async (size) => {
+  test.each([0, 100, 12_000_000])('a vault write that stalls after %i bytes can be aborted', async (size) => {
     const controller = new AbortController();
     const reason = new Error('interrupted');
     async function* streamThenStall(): AsyncGenerator<Uint8Array> {
@@ -175,7 +175,7 @@ function testFailedWrites(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(asked).toBe(false);
   });
 
-  test('readers do not see an unfinished write, and a cleanup of older writes leaves it alone', async () => {
+  test('an object is invisible in the vault until its write completes', async () => {
     const before = new Date(Date.now() - 3_600_000);
     async function* streamWithChecks(): AsyncGenerator<Uint8Array> {
       yield generateNoise(12_000_000);
@@ -254,7 +254,7 @@ function testReads(the: () => Vault): void {
     expect(Buffer.concat(copies).equals(bytes)).toBe(true);
   });
 
-  test('a reader may stop before the end of an object', async () => {
+  test('a streaming read from the vault can be closed early', async () => {
     await the().writeOnce('read/early', streamChunks(generateNoise(6_000_000)));
     for await (const chunk of the().read('read/early')) {
       expect(chunk.length).toBeGreaterThan(0);
@@ -317,7 +317,7 @@ function testListing(the: () => Vault): void {
     expect(listed?.size).toBe(3);
   });
 
-  test('a listing during writes has every earlier object once, in order', async () => {
+  test('listing a vault during concurrent writes returns each existing object once, in order', async () => {
     const old = Array.from({ length: 30 }, (_, index) => `busy/${index + 10}/x`);
     for (const key of old) await the().putOnce(key, toBytes(key));
     const writing = old.map((key) => the().putOnce(`${key}y`, toBytes(key)));
@@ -333,7 +333,7 @@ function testKeyValidation(the: () => Vault): void {
   const bad = ['', '/a', 'a/', 'a//b', '.', '..', '../a', 'a/../b', 'a/./b', 'a\\b', 'a\nb', 'a\0b', 'é', 'a\x7fb'];
 
   test.each([...bad, `a/${long}`, 'a/b'.repeat(400), '.ledgerhold-tmp/x'])(
-    'the key %j is rejected as InvalidKey',
+    'the vault rejects the invalid object key %j',
     async (key) => {
       await expect(the().putOnce(key, toBytes('x'))).rejects.toBeInstanceOf(InvalidKey);
       await expect(the().writeOnce(key, streamChunks(toBytes('x')))).rejects.toBeInstanceOf(InvalidKey);
@@ -343,11 +343,11 @@ function testKeyValidation(the: () => Vault): void {
     },
   );
 
-  test.each(['/', '../', 'a//', 'a\\', 'a/../'])('the prefix %j is rejected as InvalidKey', async (prefix) => {
+  test.each(['/', '../', 'a//', 'a\\', 'a/../'])('listing a vault rejects the invalid prefix %j', async (prefix) => {
     await expect(collectKeys(the().list(prefix))).rejects.toBeInstanceOf(InvalidKey);
   });
 
-  test('keys may contain colons, plus signs, spaces, percent signs and dots', async () => {
+  test('vault object keys may contain spaces and special characters', async () => {
     const keys = ['2026-11-21T08:00:00Z', 'a+b', 'a b', '100%25', '...', '.hidden', 'q?a=b&c#d\'"<>'];
     for (const name of keys) {
       await the().putOnce(`names/${name}`, toBytes(name));
@@ -369,7 +369,7 @@ function testRemoval(the: () => Vault, janitor: () => VaultJanitor): void {
     expect(await collectKeys(the().list('remove/'))).toEqual(['remove/xy']);
   });
 
-  test('deletion rejects invalid keys by the same rules as writing', async () => {
+  test('deleting from the vault rejects a key with path traversal', async () => {
     await expect(janitor().remove('../x')).rejects.toBeInstanceOf(InvalidKey);
   });
 }

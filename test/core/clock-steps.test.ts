@@ -40,7 +40,7 @@ describe('after the clock was a year ahead', () => {
     expect(findNextReadBackPosition(newest, NOW)?.day).toBe(toEpochDay(NOW));
   });
 
-  test('verify lets audits of a member’s bucket go back in time only after a future-dated one', () => {
+  test('verify rejects out-of-order integrity check dates, unless the clock had been ahead', () => {
     const upTo = [0, 0, 0, 0, 0, 0, 0];
     const on = (date: Date) =>
       ({ day: toEpochDay(date), at: NOW.toISOString(), receipts: 0, proven: 0, upTo }) as ReadBack;

@@ -104,7 +104,7 @@ describe('a schedule’s most recent start time', () => {
     expect([longer.includes(first), longer.includes(second)]).toEqual([true, false]);
   });
 
-  test('the last scheduled time is on the day before if the clocks skip midnight, and on Monday if weekly', () => {
+  test('the previous cron run is found for weekly schedules, and when DST skips midnight', () => {
     // In Beirut, 27 March 2022 began at 01:00.
     expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe(
       '2022-03-25T22:00:00.000Z',

@@ -26,7 +26,7 @@ test('nothing is deleted in another network’s vault', () => {
   expect(() => listDeletionRefusals({ network: 'other', store, backups: [] })).toThrow(ForeignVault);
 });
 
-test('cleanup never deletes the newest backup, nor the newest verified, restored or decrypted one', () => {
+test('retention keeps the newest backup, and the last to pass each kind of verification', () => {
   const results: Result[] = [read(1), read(2), { kind: 'restore', seq: 3 }, { kind: 'key', seq: 4, opened: true }];
   expect(listRefused([{}, {}, {}, {}, {}, {}], results)).toEqual([2, 3, 4, 6]);
 });
@@ -40,7 +40,7 @@ test('a backup that failed its restore test or is unverified does not allow dele
   expect(listRefused([{}, {}, {}, { isVerified: false }], [{ kind: 'restore', seq: 3, failure: 'no' }])).toEqual([2]);
 });
 
-test('the last backup for an old encryption key is kept until a backup for a newer key was decrypted', () => {
+test('retention keeps an old encryption key’s last backup until a newer key passes a decryption test', () => {
   const backups = [{}, {}, { recipients: 'a' }, { recipients: 'a' }, { recipients: 'b' }, { recipients: 'b' }];
   const tryKey = (recipients: string, opened: boolean): Result => ({ kind: 'key', seq: 3, recipients, opened });
   expect(listRefused(backups)).toEqual([2, 4, 6]);
@@ -56,7 +56,7 @@ test('a damaged backup may be deleted only if a newer one is intact and no other
   expect(listRefused([damaged, ...elsewhere, {}, damaged])).toEqual([2, 3, 4, 5]);
 });
 
-test('no backup is deleted while the file that says which ones passed verification is unreadable', () => {
+test('retention deletes no backup while the verification results are unreadable', () => {
   const evidence = { ...NO_EVIDENCE, unreadable: 'evidence/a/1.json' };
   expect(listDeletionRefusals({ network: 'net', store, backups: toBackups([{}, {}]), evidence }).size).toBe(2);
 });

@@ -94,7 +94,7 @@ describe('deployed names never collide', () => {
     );
   });
 
-  test('names of keys, dashboards and secrets are distinct', () => {
+  test('generated names of KMS aliases, dashboards and secrets never collide', () => {
     haveNamesOfTheirOwn(called('key', placed, (parts) => getSecondVaultKeyAlias(...parts)));
     haveNamesOfTheirOwn(called('dashboard', placed, (parts) => getDashboardName(...parts)));
     haveNamesOfTheirOwn(called('secret', pair, (parts) => getIdentitiesSecretName(...parts)));

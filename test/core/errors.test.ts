@@ -26,7 +26,7 @@ describe('an error that is defined', () => {
     expect(new OfDisk().message).toBe('the disk undefined is full');
   });
 
-  test('an error is recognized by its class, which has the same name', () => {
+  test('error classes from defineError are named, and work with instanceof', () => {
     const error: unknown = new OfDisk('/dev/sda');
     expect(error).toBeInstanceOf(LedgerholdError);
     expect(error).toBeInstanceOf(OfDisk);

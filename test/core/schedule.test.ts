@@ -33,7 +33,7 @@ describe('a schedule', () => {
     ]);
   });
 
-  test('the schedule skips a run that would come just before midnight', () => {
+  test('a 23-hour schedule runs only at midnight, not also at 23:00', () => {
     const day = instants(23 * HOUR, 'UTC', '2026-06-01T00:00Z', '2026-06-03T00:00Z');
     expect(day.map((at) => at.slice(8))).toEqual(['01T00:00', '02T00:00']);
   });
@@ -62,7 +62,7 @@ describe('a schedule', () => {
     expect(last(new Date('2022-03-27T01:00Z')).toISOString()).toBe('2022-03-26T22:00:00.000Z');
   });
 
-  test('previous and next run times agree, with sensible gaps, for all periods, zones and times', () => {
+  test('any schedule’s previous and next runs are consecutive, in any time zone', () => {
     const zone = fc.constantFrom(
       'UTC',
       'Europe/Zurich',
@@ -96,7 +96,7 @@ describe('a schedule', () => {
 });
 
 describe('a calendar', () => {
-  test('the calendar names days and weeks in its time zone', () => {
+  test('a timestamp’s day and week are computed in the schedule’s time zone', () => {
     const zurich = createCalendar('Europe/Zurich');
     expect(zurich.formatDay('2026-11-21T22:59:59.999Z')).toBe('2026-11-21');
     expect(zurich.formatDay('2026-11-21T23:00:00.000Z')).toBe('2026-11-22');

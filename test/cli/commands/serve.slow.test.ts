@@ -111,7 +111,7 @@ notify:
     }
   });
 
-  test('serve reports a failed backup and its recovery by command and webhook, and skips the heartbeat', async () => {
+  test('serve sends notifications when a backup fails and when it succeeds again', async () => {
     heard();
     const config = await configFor('fails', '1 week');
     const failed = await once(config, { PARTICIPANT_DB_URL: fixture.network.server.url('gone') });

@@ -69,7 +69,7 @@ describe('verify --dumps', () => {
   test.each([
     ['app-223', 0, 'ORDERED'],
     ['app-225', 1, 'VIOLATED'],
-  ])('verify --dumps compares %s with a participant at offset 224', async (app, exit, code) => {
+  ])('verify --dumps checks whether the dump %s is ahead of a participant at offset 224', async (app, exit, code) => {
     const result = await verify(app, 'validator');
     expect([result.exit, result.json()['code']]).toEqual([exit, code]);
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { findAnvilBinary, startAnvil } from '../../../src/cli/demo/network/anvil.ts';
 
-test('the demo looks for the chain node’s binary only among the npm packages', async () => {
+test('the demo finds no Anvil binary without its npm package', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-anvil-'));
   try {
     expect(findAnvilBinary(join(folder, 'program.js'))).toBeUndefined();

@@ -50,7 +50,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
 });
 
 describeWithPostgres('a causal load whose database goes away', () => {
-  test('the demo’s traffic generator reports the loss of its database to whoever waits for it', async () => {
+  test('the demo’s traffic generator fails with an error if its database connection drops', async () => {
     const network = await startPostgresDemoNetwork();
     const admin = new Client({ connectionString: network.server.url('postgres') });
     await admin.connect();

@@ -53,7 +53,7 @@ describe('formatting sizes, durations and tables', () => {
     [90_000, '1 day 1 h'],
   ])('%d seconds are printed as %s', (seconds, text) => expect(formatSeconds(seconds)).toBe(text));
 
-  test('an age is computed from the given clock, even if that is behind', () => {
+  test('a timestamp is printed as time ago, or as ahead of the clock if in the future', () => {
     const now = new Date('2026-11-21T10:00:00Z');
     expect(formatTimeAgo('2026-11-21T06:55:00.000Z', now)).toBe('3 h 5 min ago');
     expect(formatTimeAgo('2026-11-21T10:01:00.000Z', now)).toBe('1 min ahead of this clock');

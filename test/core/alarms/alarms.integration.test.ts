@@ -75,7 +75,7 @@ describe('an alarm on AWS', () => {
     expect(periods * periodSeconds).toBeLessThanOrEqual(periodSeconds >= 3600 ? 604_800 : 86_400);
   });
 
-  test.each(awsAlarms)('the alarm %s, or another alarm, is raised when its metric is missing', (name) => {
+  test.each(awsAlarms)('missing metric data for the CloudWatch alarm %s does not go unnoticed', (name) => {
     const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = getCloudWatchAlarmRule(name);
     if (metric.namespace !== 'Ledgerhold' && breaches === 'below') {
       // Successes are counted: none is what must be told, and one late run is none in its hour.

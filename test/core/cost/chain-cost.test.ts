@@ -16,7 +16,7 @@ const linesOf = (chains: readonly ChainLoad[], secondRegion = false) =>
     prices,
   );
 
-test('a chain backup runs one workflow step per exported block range, and exits early if none is due', () => {
+test('the chain backup workflow runs one export task per block range', () => {
   const calls = (isDue: boolean, files: number) =>
     listChainRunStates(definition, isDue, files).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
   const [claim, agree, plan, seal] = ['claimChainSlot', 'agreeEnd', 'planRanges', 'sealChain'].map((n) => `\${${n}}`);

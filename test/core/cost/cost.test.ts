@@ -103,7 +103,7 @@ describe('the cost estimate’s request counts', () => {
   test.each([
     [0, 1],
     [3, 2],
-  ])('the estimated vault requests match a real run: %i more components, %i polls', async (extra, polls) => {
+  ])('the estimated S3 request counts match a real backup: %i more components, %i polls', async (extra, polls) => {
     const { requests, shape, edges } = await counted(extra, polls);
     const expected = countVaultRequests(shape, edges);
     // What the promotion reads on AWS: the manifest and each end receipt.
@@ -171,7 +171,7 @@ describe('the monthly cost estimate', () => {
     expect(priceCopies('other Region')).toEqual([stored, expect.closeTo(30 * (50 + 20 * 0.05) * 0.02)]);
   });
 
-  test('a local node costs only its vault, and a second Region adds the copies and the transfer', () => {
+  test('the cost estimate for a locally backed-up node has S3 charges, but no workflow charges', () => {
     const here = { ...validator, onAws: false, snapshotGibibytes: [], storedBytes: 10e9, setsKept: 10, setsStored: 10 };
     const { lines, orchestration } = estimateMonthlyCost(
       { backup: definition },

@@ -38,7 +38,7 @@ test.each([
   [7 * DAY, { keepLast: 4 }, 14],
   [DAY, {}, 14],
 ])(
-  'stored backups every %i s with %j and a %i-day lock are estimated within 20 percent after a month and a year',
+  'the backup count estimate is within 20 percent (every %i s, retention %j, %i-day Object Lock)',
   (everySeconds, keep, lockDays) => {
     for (const days of [30, 365]) {
       const ratio =

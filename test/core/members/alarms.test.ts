@@ -39,7 +39,7 @@ describe('the alarms of a member', () => {
     expect(raised({ behindSince, lastReceiptAt: at(1) }, 5)).toEqual(['BACKFILL_STALLED']);
   });
 
-  test('a consortium member whose uploads a fault has suspended raises only the suspension alarm', () => {
+  test('an automatically suspended consortium member raises a suspension alarm, but no lag alarm', () => {
     expect(raised({ state: 'suspended', fault: fault('TAMPERED'), behindSince: [at(5)] }, 23)).toEqual([
       'MEMBER_SUSPENDED',
     ]);

@@ -39,7 +39,7 @@ describe('validating a member’s bucket settings', () => {
     expect(names({ bucket })).toContain('BAD_NAME');
   });
 
-  test('a bucket name with an account and Region must match the registered ones', () => {
+  test('an account and Region in a consortium member’s bucket name must match its registration', () => {
     const bucket = 'bank-111111111111-eu-central-1-an';
     expect(names({ bucket })).toEqual([]);
     expect(names({ bucket, account: '222222222222' })).toEqual(['NAME_LIES']);

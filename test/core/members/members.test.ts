@@ -32,7 +32,7 @@ describe('the life of a member', () => {
     expect(after(...registered)).toMatchObject({ state: 'active', since: 1, wasSound: true });
   });
 
-  test('subscribing a consortium member to more chains starts sending their history; unsubscribing does not', () => {
+  test('adding a chain to a consortium member’s subscription starts a backfill', () => {
     const later = new Date('2026-11-02T00:00:00Z');
     const some = after(...registered, { what: 'set', chains: ['a', 'b'] });
     const since = (chains: string[] | null) => applyMemberAction(some, { what: 'set', chains }, 9, later).targetSince;

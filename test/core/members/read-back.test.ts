@@ -7,6 +7,6 @@ test.each([
   ['00000008', 1],
   ['ffffffff', 3],
   ['0000000d', 6],
-])('a file in a member’s bucket whose name’s SHA-256 starts with %s is verified on weekday %i', (start, day) => {
+])('integrity checks are spread over the week by file name hash: %s falls on day %i', (start, day) => {
   expect(getReadBackDayIndex(Sha256.parse(start.padEnd(64, 'f')))).toBe(day);
 });

@@ -52,7 +52,7 @@ describe('choosing a backup automatically', () => {
     expect(choose([set(1, 3), set(2, 2), set(3, 1)], { to })).toMatchObject({ ok: true, chosen: { seq: 2 } });
   });
 
-  test('a backup’s age counts in days from its first dump, and the reason for the limit is given', () => {
+  test('restore skips a backup whose first dump is past the age limit, and says why', () => {
     const old = set(2, 29.9, { takenAt: daysAgo(30.2) });
     const choice = choose([set(1, 40), old]);
     expect(choice).toMatchObject({ ok: false, hazards: [{ hazard: 'absent' }] });
@@ -120,7 +120,7 @@ test('a refused restore lists the skipped backups, and how to accept the risk if
   expect(refusal([set(1, 1, { verdict: 'violated' })], { set: 'validator-1/1' }).remedy).not.toContain('--accept');
 });
 
-test('a forking, incomplete, expired or too old backup is never chosen without consent', () => {
+test('by default, restore picks the newest backup that is consistent, complete and not too old', () => {
   const candidate = fc.record({
     days: fc.double({ min: 0, max: 60, noNaN: true }),
     verdict: fc.constantFrom('proven', 'unknown', 'violated'),

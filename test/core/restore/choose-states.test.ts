@@ -89,7 +89,7 @@ describe('choosing backups after a loss', () => {
 });
 
 describe('when no consistent choice exists', () => {
-  test('a restore plan lists other operators’ nodes that are ahead for repair, and still restores ours', () => {
+  test('a restore plan flags another operator’s participant that is ahead of the restored sequencer', () => {
     const decided = choose([
       part('sync/sequencer', sequencerSets),
       part('sync/mediator', [{ 'sequenced-ts': 9 }], { 'sequenced-ts': 29 }),
@@ -104,7 +104,7 @@ describe('when no consistent choice exists', () => {
     expect(reasons(decided, 'theirs/participant')).toEqual(['it is 9.000000 s ahead of sync/sequencer of sync/2']);
   });
 
-  test('a restore plan lists a sequencer with no usable backup for repair, and leaves its participant alone', () => {
+  test('a restore plan does not roll back a participant if its lost sequencer has no usable backup', () => {
     const { states, ...sequencer } = part('sync/sequencer', sequencerSets);
     const damaged = { ...sequencer, states: states.map((each) => ({ ...each, against: 'it is damaged' })) };
     const decided = choose([damaged, part('bank/participant', participantSets, { 'sequenced-ts': 29 })]);
@@ -113,7 +113,7 @@ describe('when no consistent choice exists', () => {
   });
 });
 
-test('a backup from before an earlier restore is inconsistent with later ones, even at a lower position', () => {
+test('restore skips a participant backup with events that a sequencer rollback discarded', () => {
   const restored = { restored: [{ at: 2.5, set: 'sync/1' }] };
   const decided = choose([
     { ...part('sync/sequencer', sequencerSets, { position: 50 }), ...restored },
@@ -204,7 +204,7 @@ describe('snapshots have no positions, so their time decides', () => {
     expect(choices(decided)).toEqual({ 'sync/sequencer': 'stay', 'bank/participant': 'bank/2' });
   });
 
-  test('a participant’s backup from before a sequencer’s restore must be no newer than the restored state', () => {
+  test('after a sequencer rollback, restore picks a participant backup from before the rollback point', () => {
     const bank = unread(part('bank/participant', participantSets));
     const sequencer = unread(part('sync/sequencer', [{ position: 10 }], { position: 50 }));
     const after = (restore: EarlierRestore) => choices(choose([{ ...sequencer, restored: [restore] }, bank]));
@@ -236,7 +236,7 @@ test('a database whose ledger position is unreadable counts as inconsistent with
   ]);
 });
 
-test('in a real Canton network, the backup that crashed its participant is not chosen', () => {
+test('restore skips a participant backup that is ahead of its sequencer’s (real Canton data)', () => {
   // As recorded: the second set was captured with the sequencer first, and its restored participant stopped after 8 s.
   const at = (name: string, value: string): Counter => ({
     name,
@@ -295,7 +295,7 @@ describe('after an upgrade of the synchronizer', () => {
     };
   };
 
-  test('a lost sequencer with only earlier backups rolls back the nodes that have later events', () => {
+  test('restoring a sequencer to before an upgrade rolls back nodes with post-upgrade events', () => {
     const decided = choose([
       upgraded('sync/sequencer', false, { [OLD]: 20 }),
       upgraded('bank/participant', true, { [OLD]: 19, [NEW]: 40 }, { [OLD]: 18 }),

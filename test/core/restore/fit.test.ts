@@ -50,7 +50,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
   });
 
   test.each(['between', 'lost'])(
-    'restoring a participant past its sequencer’s rollback point leaves its snapshots in doubt: %s',
+    'snapshots need confirmation if a participant is restored ahead of its sequencer: %s',
     (set) => {
       expect(listTroubles(participant(sets, { restored: [{ at: 500, set }] }), source)).toMatchObject({
         after: 'unconfirmed',
@@ -58,12 +58,12 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     },
   );
 
-  test('a participant’s restore that was undone does not make its snapshots consistent with the sequencer', () => {
+  test('a participant’s snapshots need confirmation again if its rollback is undone', () => {
     const reader = participant(sets, { restored: [{ at: 450, set: 'before', undone: 500 }] });
     expect(listTroubles(reader, source)).toMatchObject({ after: 'unconfirmed' });
   });
 
-  test('a participant rolled back before its sequencer has usable snapshots, unless it was rolled back again', () => {
+  test('a participant’s snapshots stay usable if it was rolled back before its sequencer was', () => {
     const first = { at: 250, set: 'before' };
     expect(listTroubles(participant(sets, { restored: [first] }), source)).toMatchObject({
       after: 'fits',
@@ -73,7 +73,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
     expect(listTroubles(twice, source)).toMatchObject({ after: 'fits', between: 'undone' });
   });
 
-  test('if a participant ran through its sequencer’s rollback, its snapshots need a check or confirmation', () => {
+  test('snapshots of a participant that was not rolled back with its sequencer need confirmation', () => {
     const list = (more: Partial<Part>) => listTroubles(participant(sets.slice(0, 2), more), source);
     expect(list({})).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });
     expect(list({ fitted: [250] })).toEqual({ after: 'unconfirmed', between: 'unconfirmed' });

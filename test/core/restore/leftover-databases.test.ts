@@ -34,13 +34,13 @@ describe('databases left over from restores', () => {
       { kind: 'before', set: 'n-1/7', at: null },
     ],
     ['an undone restore', 'db_n-1-7', mark('taken-back'), { kind: 'taken-back' }],
-  ])('a database left over from a restore is classified and removable: %s', (_, name, comment, expected) => {
+  ])('cleanup after a restore lists a leftover database as safe to drop: %s', (_, name, comment, expected) => {
     expect(left(['db'], { db: 'ours', [name]: comment })).toMatchObject([
       { database: name, removable: true, ...expected },
     ]);
   });
 
-  test('databases left over from restores never include unrelated ones, another node’s, or one in use', () => {
+  test('cleanup after a restore ignores live, unrelated and other nodes’ databases', () => {
     const others = {
       db: mark('in-place'),
       'renamed by hand': mark('in-place'),
@@ -52,7 +52,7 @@ describe('databases left over from restores', () => {
     expect(left(['db'], others)).toEqual([]);
   });
 
-  test('a database left by a restore is kept while it may be the only copy of the node’s state', () => {
+  test('cleanup keeps the pre-restore database while the node’s live database is missing', () => {
     const comments = { 'db_before_n-1-7': mark('replaced'), 'db_n-1-8': mark('restoring', 'n-1/8') };
     expect(left(['db'], comments)).toMatchObject([
       { database: 'db_before_n-1-7', removable: false, when: 'once the node’s database db exists again' },

@@ -116,7 +116,7 @@ describe('names of temporary databases', () => {
     ['cluster', 'aurora-postgresql', 61],
     ['cluster', 'postgres', 52],
   ] as const)(
-    'RDS names fit an %s of %s, even with the longest node name and a point in time',
+    'the name of a restored RDS %s (%s) stays within the length limit',
     (kind, engine, length) => {
       const name = buildRestoredInstanceName(
         { source: 's'.repeat(52), kind, engine },

@@ -45,7 +45,7 @@ describe('detecting a restore’s progress from the databases on the server', ()
       { next: 'nothing', old: true, names },
     ],
     ['it is in place of nothing', { db: mark('in-place') }, { next: 'nothing', old: false }],
-  ])('a restore’s progress is detected when %s', (_, comments, state) => {
+  ])('resuming a database restore picks the right next step when %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 });
@@ -76,11 +76,11 @@ describe('leftovers of another restore of the same backup', () => {
       { 'db_n-1': 'my notes' },
       { next: 'restore', beside: 'free', names: { ...names, beside: 'db_n-1.2' } },
     ],
-  ])('a database with a name that a restore needs does not block the restore if it %s', (_, comments, state) => {
+  ])('a restore works around a database name collision if the existing database %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
 
-  test('databases left by earlier restores block a restore only when no free database name remains', () => {
+  test('a restore stops if all 20 names for keeping the old database are taken', () => {
     const all = Array.from({ length: 20 }, (_, n) => [`db_before_n-1${n === 0 ? '' : `.${n + 1}`}`, null]);
     expect(stateOf(Object.fromEntries(all))).toMatchObject({ next: 'stop', taken: 'db_before_n-1' });
   });

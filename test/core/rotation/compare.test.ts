@@ -4,7 +4,7 @@ import { buildKeyNotes, listSetKmsKeys } from '../../../src/core/rotation/node-k
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 
-test('keys that a node got after its backup are reported as missing, except in databases that were not read', () => {
+test('a key rotation reports the node’s keys that are missing from its backup', () => {
   const now = new Map([
     ['participant', keys('1220aa', '1220bb')],
     ['mediator', keys('1220cc')],
@@ -16,7 +16,7 @@ test('keys that a node got after its backup are reported as missing, except in d
   });
 });
 
-test('a key is found by a fingerprint prefix, wherever it appears', () => {
+test('a fingerprint prefix finds every node that holds a matching key', () => {
   const nodes = new Map([
     ['a', new Map([['participant', keys('1220aa11', '1220bb')]])],
     ['b', new Map([['participant', keys('1220aa22')]])],

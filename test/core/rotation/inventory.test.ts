@@ -25,15 +25,15 @@ test('each key or Daml package that a node got since its backup is listed once',
   ]);
 });
 
-test('an older backup that records no packages is not reported as lacking any', () => {
+test('no Daml packages are reported as new if the backup has no package list', () => {
   expect(describeChanges(findChanges(store({}), { packages: ['p'], keySerial: 4 }))).toEqual([]);
 });
 
-test('the first package added after a backup without packages is reported', () => {
+test('a Daml package is reported as new if the backup’s package list is empty', () => {
   expect(describeChanges(findChanges(store({ packages: [] }), { packages: ['p'] }))).toEqual(['packages p']);
 });
 
-test('a node with fewer packages and keys than its backup, as after a restore, reports no change', () => {
+test('Daml packages and keys that only the backup has are not reported as changes', () => {
   const saved = store({ packages: ['p=bonds-1.0', 'q'], keySerial: 3 });
   expect(describeChanges(findChanges(saved, { packages: ['p'], keySerial: 1 }))).toEqual([]);
 });

@@ -60,7 +60,7 @@ describe('the backup that a restore chooses', () => {
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
-  test('restore chooses the newest intact backup, and notes that its files were not read', async () => {
+  test('restore plan picks the newest backup, and defers file checksums to restore apply', async () => {
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
       exit: 0,
@@ -116,7 +116,7 @@ describe('the backup that a restore chooses', () => {
     expect(await cli(['plan', '--out', 'late.json', '--set', '3', '--accept', 'old'], now)).toMatchObject({ exit: 0 });
   });
 
-  test('restore extracts one file with a warning, even if the newest manifest is damaged', async () => {
+  test('a single-file restore falls back to the previous backup if the newest is damaged', async () => {
     await damage('sets/toy-1/manifests/00000003.json');
     const { exit, json, stderr } = await cli(['--only', 'app', '--to', 'app.bin']);
     expect({ exit, ...json() }).toMatchObject({ exit: 0, set: 'toy-1/2' });

@@ -68,7 +68,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   });
   afterEach(() => rm(folder, { recursive: true }));
 
-  test('`restore plan --lost` falls back from unreadable backups, unless the whole vault is unreadable', async () => {
+  test('`restore plan --lost` falls back to an older backup if the newest is unreadable', async () => {
     const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));
     const configured = listConfiguredDatabasesWithInvariants(ctx);

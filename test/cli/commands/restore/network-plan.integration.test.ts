@@ -100,7 +100,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
   });
   const AHEAD = 'bank/participant: it is 10.000000 s ahead of sync/sequencer of sync/1';
 
-  test('without a config, restore plans choose consistent backups, and list the sequencer’s participants', async () => {
+  test('restore plan picks consistent sequencer and participant backups without a config', async () => {
     expect((await planFromVault('--lost', 'bank', 'sync', '--json')).json()).toMatchObject({
       plans: [
         {
@@ -135,7 +135,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect((await plan('--lost', 'bank')).stdout).toContain('no backup of sync fits with this plan');
   });
 
-  test('the suggested command for planning the restore of a sequencer outside the config works', async () => {
+  test('restore plan suggests a working command for a sequencer that is not in the config', async () => {
     await writeConfig({ bank: ['participant'] });
     const [, printed = ''] = /`ledgerhold (restore plan --set sync.*?)`/.exec((await plan()).stdout) ?? [];
     const { json } = await runCli([...printed.split(' '), '--json'], { cwd: folder, now: () => new Date(clock) });
@@ -205,7 +205,7 @@ describe('the newest backup of a participant is ahead of its sequencer’s', () 
     expect((await plan('--node', 'bank', '--json')).json()).toMatchObject({ misfits: [AHEAD] });
   });
 
-  test('a sequencer’s restore plan warns of participants outside the config, and lists new-server setup', async () => {
+  test('a sequencer’s restore plan warns that participants outside the config may need a rollback', async () => {
     await writeConfig({ bank: ['participant'], sync: ['sequencer'] });
     const { stdout } = await plan('--lost', 'sync', 'bank', '--out', 'night');
     for (const text of [stdout, await readFile(join(folder, 'night/runbook.md'), 'utf8')]) {

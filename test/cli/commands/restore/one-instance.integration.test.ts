@@ -59,7 +59,7 @@ describe('a validator with both databases on one server in RDS', () => {
     ['rds', 'lost/validator-1.json', ['--lost', 'validator', '--out', 'lost']],
     ['rdsCluster', 'lost/validator-1-log.json', ['--lost', 'validator', '--at', 'latest', '--out', 'lost']],
   ])(
-    'two databases on one RDS server in %s get one snapshot, and %s of %j makes one new server',
+    'two databases on one RDS server (%s) are restored to one new server (%s, %j)',
     async (source, file, choice) => {
       await using network = await startValidator(source);
       expect(countCalls(network, /^CreateDB(Cluster)?Snapshot$/)).toBe(1);

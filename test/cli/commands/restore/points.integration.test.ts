@@ -29,7 +29,7 @@ describe('restore plan --at', () => {
 
   const plan = (args: readonly string[], off = 0) => planned(network, args, off);
 
-  test('a point-in-time restore picks the latest time that all of a node’s databases reach, app first', async () => {
+  test('`restore plan --at latest` targets a minute earlier for the app than for its participant', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
     expect(stdout).toContain(`Restore of bank to ${formatIsoSeconds(latest - 60_000)}`);
@@ -79,7 +79,7 @@ describe('restore plan --at', () => {
     await expect(readFile(join(network.folder, 'refused'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('a network-wide restore plan is refused by `restore apply`, but found by `restore check`', async () => {
+  test('`restore apply` refuses a network-wide plan, and points to the runbook', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', 'latest', '--out', 'other']);
     const [{ file } = { file: '' }] = NetworkPlan.parse(json['plan']).restores;
     const applied = await network.cli(['restore', 'apply', 'other/network.json', '--fenced']);
@@ -118,7 +118,7 @@ describe('restore plan --at', () => {
   });
 });
 
-test('`restore plan --at` reports a backup newer than the WAL, and a database without WAL', async () => {
+test('a point-in-time restore plan warns when a database without WAL falls back to a backup', async () => {
   await using network = await startRdsNetwork();
   const { clock } = network;
   await network.backup('sync', clock.now - 3 * HOUR);

@@ -148,7 +148,7 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await read('commands')).not.toContain(' import ');
   });
 
-  test('a legacy network that moved to QBFT is imported with its own genesis', async () => {
+  test('a chain that migrated from IBFT to QBFT is restored with its original genesis', async () => {
     await backUp({ istanbul: { testQBFTBlock: 5 } });
     await plan();
     expect(await apply()).toMatchObject({ exit: 0 });
@@ -172,7 +172,7 @@ describe('the kinds of GoQuorum networks', () => {
   });
 });
 
-test('an abandoned fork can be restore-tested by the name of its backup', async () => {
+test('a restore test can target a backup of a chain’s abandoned fork', async () => {
   await backUp(QBFT);
   await backUp(QBFT, await extendChain(chain, 5, buildBranch(8, 2)));
   const { exit, stdout } = await cli(['drill', '--set', 'consortium/1']);
@@ -223,7 +223,7 @@ describe('other nodes and copies', () => {
     expect((await plan()).saved).toEqual(saved);
   });
 
-  test('a new restore plan saves a surviving node’s blocks again if the earlier file is damaged', async () => {
+  test('rerunning restore plan replaces a truncated export of a surviving node’s blocks', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     const url = await startNode({ blocks });
     const { file = '' } = (await plan('--survivor', url)).saved ?? {};
@@ -234,7 +234,7 @@ describe('other nodes and copies', () => {
     expect(existsSync(`${file}.unfinished`)).toBe(false);
   });
 
-  test('a restore plan takes newer blocks from an exported file, unless it is incomplete', async () => {
+  test('a chain restore plan recovers blocks newer than the backup from an RLP export', async () => {
     const { blocks } = await extendChain(chain, 10, buildBranch(4, 1));
     await writeFile(join(cwd, 'sent.rlp.gz'), gzipSync(Buffer.concat(blocks)));
     const { saved } = await plan('--survivor', 'sent.rlp.gz');
@@ -322,7 +322,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('the vault is at block 12') });
   });
 
-  test('a chain restore stops if a consortium member has newer backups than the rolled-back vault', async () => {
+  test('a chain restore is refused if a consortium member has newer backups than the vault', async () => {
     await mkdir(join(cwd, 'member'));
     expect(await cli(['members', 'add', 'bank-a', '--folder', join(cwd, 'member'), '--deliver'])).toMatchObject({
       exit: 0,
@@ -341,7 +341,7 @@ describe('other nodes and copies', () => {
     expect(await apply()).toMatchObject({ exit: 5 });
   });
 
-  test('restore planning fails if a given surviving node or backup copy is unreadable', async () => {
+  test('restore plan exits with 2 if --survivor or --compare names an unreadable source', async () => {
     const url = await startNode(chain);
     await loseNodes();
     expect(await cli(['restore', 'plan', '--survivor', url])).toMatchObject({ exit: 2 });
@@ -369,7 +369,7 @@ describe('private transactions', () => {
     expect(JSON.stringify(restored['start'])).toMatch(/PRIVATE_CONFIG:\?[^#]* import \S*blocks-10-11/);
   });
 
-  test('restoring private transactions needs Tessera; a restore test notes the missing private state', async () => {
+  test('restoring a chain with private transactions needs a Tessera that has their payloads', async () => {
     const transaction = [0, 0, 21_000, new Uint8Array(0), 0, new Uint8Array(64).fill(7), 37, 1, 1];
     chain = await extendChain(chain, 10, [{ transactions: [transaction] }]);
     await backUp(QBFT);

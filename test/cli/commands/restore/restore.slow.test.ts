@@ -88,7 +88,7 @@ describeHere('restore and restore test from the command line', () => {
     });
   });
 
-  test('a restore test starts a program on the restored databases, as the user who owns them', async () => {
+  test('a restore test runs the --start command as the owner of the restored databases', async () => {
     const command = `sh -c 'psql -c "ALTER TABLE names ADD more int" "$DRILL_PARTICIPANT_URL" && test -z "$VALIDATOR_SECRET"'`;
     const result = await cli(['drill', '--identity', 'identity.txt', '--start', command]);
     expect(result).toMatchObject({ status: 0, json: { code: 'DRILL_PASSED' } });

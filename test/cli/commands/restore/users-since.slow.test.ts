@@ -88,7 +88,7 @@ test('a participant’s restore plan lists the users added since the backup, eve
   expect((await planned('again.json')).filter((line) => line.startsWith('added since: '))).toEqual(added);
 });
 
-test('damaged lists of users do not keep the databases from being restored', async () => {
+test('restore planning succeeds even if backups of the participant’s user list are damaged', async () => {
   const manifest = (n: number) => join(fixture.folder, `vault/sets/users/manifests/0000000${n}.json`);
   await writeFile(manifest(4), '{');
   expect(await planned('damaged.json')).toContainEqual(expect.stringContaining('--set users/3'));

@@ -131,7 +131,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
   }, TIMEOUT);
 
   test(
-    'the runbook restores a node from WAL to its last commit, and later up to a WAL gap',
+    'the runbook’s commands restore a node to the last commit that its WAL archive can reach',
     async () => {
       await archiveCommit('a');
       // Its records cross pages and files.

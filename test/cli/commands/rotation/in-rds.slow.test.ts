@@ -196,7 +196,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     }
   });
 
-  test('a key rotation copies the backup outside AWS, and warns that snapshots are not copied', async () => {
+  test('revoking a node’s old key is unsafe if the off-site vault cannot hold RDS snapshots', async () => {
     await withSecond('{ folder: ./second }');
     const uncopied = (component: string) => missing(`the snapshot of ${component} has no copy`, 'remove `secondVault`');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
@@ -215,7 +215,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     expect(stderr).toContain(`warning: ${FIRST} is not new: bank had it at`);
   });
 
-  test('a key rotation says what to fix if the database is not in RDS', async () => {
+  test('a key rotation says what to fix if the RDS instance name is misspelled', async () => {
     await configure(undefined, 'misspelt-db');
     expect(await json('rotation', 'status')).toMatchObject({
       exit: 1,

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-aws.ts';
 
-test('a key rotation backs up an RDS node on AWS, and says by when the new key must have existed', async () => {
+test('revoking an RDS node’s old key is unsafe if its backup’s keys cannot be checked', async () => {
   await using on = await startAwsFixture();
   on.fake.onStart = async (execution) => {
     const steps = createExecutionSteps(on.fixture, execution);

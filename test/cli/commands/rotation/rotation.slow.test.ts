@@ -122,7 +122,7 @@ ${more}`,
     expect(stdout).toContain(`node-1/1 lacks keys that participant has got since: ${another}.`);
   });
 
-  test('a key rotation warns if no earlier backup shows whether the key is new', async () => {
+  test('a key rotation without an earlier backup warns that the key may not be new', async () => {
     await config('first.yaml');
     const text = await readFile(join(cwd, 'first.yaml'), 'utf8');
     await writeFile(join(cwd, 'first.yaml'), text.replace('./vault', './first').replace('./second', './first-copy'));
@@ -130,7 +130,7 @@ ${more}`,
     expect([exit, stderr]).toEqual([0, expect.stringContaining(`it is not known whether ${SIGNING} is new`)]);
   });
 
-  test('a key rotation warns of a key that is not new, and records which KMS keys the backup needs', async () => {
+  test('a key rotation warns if the new key is already in an earlier backup', async () => {
     const arn = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     await inParticipant(`INSERT INTO common_kms_metadata_store VALUES ('1220${'7c'.repeat(32)}', '${arn}', 0, NULL)`);
     const { exit, stdout, stderr } = await cli(['rotation', 'begin', '--key', SIGNING]);

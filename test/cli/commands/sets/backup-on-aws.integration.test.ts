@@ -63,7 +63,7 @@ describe('backup of a node that is deployed', () => {
     });
   });
 
-  test('backup on AWS reports a scheduled backup that already exists, and exits with 4 if it is running', async () => {
+  test('backup on AWS does not repeat a scheduled backup that is finished or running', async () => {
     on.fake.onStart = play;
     await cli(['backup', '--slot', 'a']);
     expect((await cli(['backup', '--slot', 'a'])).json()).toMatchObject({ code: 'ALREADY_SEALED', set: 'toy-1/1' });
@@ -250,7 +250,7 @@ describe('status of a node that is deployed', () => {
   });
 });
 
-test('an error from AWS gets its category and remedy from the error docs, by name', async () => {
+test('the remedy for a failed backup on AWS is looked up by the error’s name', async () => {
   expect(await readErrorKindAndRemedy('StaleSet')).toEqual({
     kind: 'violation',
     remedy: expect.stringMatching(/^[A-Z].*\.$/),

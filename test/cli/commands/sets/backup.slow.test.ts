@@ -24,7 +24,7 @@ describeHere('backup of a running validator', () => {
   });
   afterAll(() => fixture.stop());
 
-  test('backup stores a result that verifies, and does not repeat it for the same scheduled time', async () => {
+  test('`backup` is idempotent for the same scheduled time', async () => {
     const first = await cli(['backup', '--slot', '2026-11-21T10:00:00+01:00', '--reason', 'pre-upgrade']);
     expect(first.json).toMatchObject({
       ok: true,
@@ -101,7 +101,7 @@ describeHere('backup of a running validator', () => {
     ['a variable that is not set', { PARTICIPANT_DB_URL: '' }, 'SecretMissing', 2],
     ['the app’s database twice', { PARTICIPANT_DB_URL: '/validator' }, 'ConfigInvalid', 2],
     ['another part’s database', { PARTICIPANT_DB_URL: '/postgres' }, 'WrongDatabase', 1],
-  ])('%s fails the run with a named error, and shows no password', async (_what, env, name, exit) => {
+  ])('a backup with %s fails with a specific error, and leaks no password', async (_what, env, name, exit) => {
     const url = env.PARTICIPANT_DB_URL;
     const meant = url.startsWith('/') ? fixture.network.participantUrl.replace(/\/participant$/, url) : url;
     const result = await cli(['backup', '--slot', 'bad-database'], { PARTICIPANT_DB_URL: meant });

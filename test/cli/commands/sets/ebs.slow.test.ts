@@ -137,7 +137,7 @@ nodes:
     expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ json: { code: 'RESTORED' } });
   });
 
-  test('EBS snapshots of a running node are ordered, expire with their backup, and are noticed if lost', async () => {
+  test('EBS snapshots of a node under write load make a consistent backup', async () => {
     await configure('');
     const earlier = (await snapshots()).length;
     let isWriting = true;

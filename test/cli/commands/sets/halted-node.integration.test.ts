@@ -60,7 +60,7 @@ nodes:
     expect(asked).toBe(0);
   });
 
-  test('`status` does not wait for a node that a killed backup left stopped', async () => {
+  test('`status` suggests `doctor` if a killed backup left the node stopped', async () => {
     // As after a restart of the machine.
     await note(createLeaseHolderId().replace(/\/[^/]*/, '/earlier-boot'));
     const { stdout } = await cli('status');

@@ -88,7 +88,7 @@ ${ROLES.map(component).join('\n')}
     expect(await importedAt('2026-11-30T08:00:00Z')).toMatchObject({ set: 'sync/2' });
   });
 
-  test('import dates SQL dumps by name, option or file time, and rejects stale content with a new date', async () => {
+  test('import takes a SQL dump’s date from its file name, its mtime or --dumped-at', async () => {
     const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
     writeFileSync(join(cwd, 'ledgerhold.yaml'), config.replaceAll(/ +(?:mediator|sequencer):.*\n/g, ''));
     const named = 'participant-2026-11-21T09:00:00+01:00.dump';

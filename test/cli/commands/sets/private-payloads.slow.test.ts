@@ -101,7 +101,7 @@ nodes:
     });
   });
 
-  test('backup and restore plans for a chain with Tessera cover both parts, and default to the chain', async () => {
+  test('a chain and its Tessera payloads each get a backup plan and a restore plan', async () => {
     for (let n = 0; n < 3; n++) await oneBlock();
     const plan = (await cli('plan')).json();
     expect(plan).toMatchObject({

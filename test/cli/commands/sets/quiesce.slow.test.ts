@@ -118,7 +118,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     await rm(cwd, { recursive: true, force: true });
   });
 
-  test('a backup that stops the node dumps all databases as of the stop, restarting it meanwhile', async () => {
+  test('a cold backup captures the node’s state at shutdown, and restarts the node', async () => {
     expect(await writes()).toBe(true);
     const { exit, stdout, stderr } = await cli('backup');
     expect([exit, stdout, stderr]).toEqual([0, expect.stringContaining('Backup node-1/'), expect.anything()]);

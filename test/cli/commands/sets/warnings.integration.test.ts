@@ -29,7 +29,7 @@ describe('a vault on the node’s own host', () => {
     expect(await warned('192.0.2.8', loaded({ vault: { folder: '/tmp' } }))).toBe(false);
   });
 
-  test('doctor counts a local S3 server as the node’s own host, and accepts it with an off-site vault', async () => {
+  test('doctor warns if the only vault is an S3 server on the database’s host', async () => {
     const s3 = (endpoint: string) => ({ s3: { bucket: 'b', endpoint } });
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.7:9000') }))).toBe(true);
     expect(await warned('127.0.0.1', loaded({ vault: s3('http://192.0.2.8:9000') }))).toBe(false);

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
 
-test('a restore test of key files alone mentions no database server, and lists all steps only on request', () => {
+test('the restore test report for a keys-only backup mentions no database server', () => {
   const at = Instant.parse('2026-11-21T08:00:00Z');
   const steps = ['prove the set', 'open keys'].map((name) => ({
     name,
