@@ -56,20 +56,20 @@ describe('a member’s repeated verification', () => {
     expect(finding?.text).toContain(`manifest 4 of consortium is ${digest(4, 2)} here, but ${digest(4, 1)} when`);
   });
 
-  test('a repeated verify detects that the vault now holds another network, or another kind of node', () => {
+  test('verify detects that the vault’s network or a node’s type changed since its last run', () => {
     expect(codes(verifyNoRollbackOrFork(before, 'beta', [trail(seals(5)), sets]))).toEqual(['NETWORK_CHANGED']);
     const otherKind = [trail(seals(5)), trail(seals(2), 'toy-1')];
     expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
-  test('verify accepts that a later verify run saw more backups, unless their manifests conflict', () => {
+  test('concurrent verify runs may see different numbers of backups, but not conflicting ones', () => {
     expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
     expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
 });
 
 describe('the state that a verification saves', () => {
-  test('verify’s saved state never moves back, whichever run ends last, and forgets no node', () => {
+  test('merging the checkpoints of two verify runs keeps the newest for each node', () => {
     const early = buildSeenRecord(acme, [trail(seals(3))], at(1));
     const late = buildSeenRecord(acme, [trail(seals(7))], at(2));
     expect(mergeSeenRecords(late, early)).toEqual(late);
@@ -79,7 +79,7 @@ describe('the state that a verification saves', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('verify remembers each chain’s newest manifests between runs, and rejects gaps or duplicates', () => {
+  test('verify’s checkpoint lists only a chain’s newest manifests, without gaps', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;

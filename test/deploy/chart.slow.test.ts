@@ -82,7 +82,7 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     },
   );
 
-  test('the Helm chart’s rules are valid, and look only at the release’s own Service', () => {
+  test('the Helm chart’s Prometheus rules query only the release’s own metrics', () => {
     const { spec } = findResource(resources, 'PrometheusRule');
     expect(runProgram(['promtool', 'check', 'rules', write('rules.yaml', [spec])])).toContain('SUCCESS');
     const scopes = JSON.stringify(spec)
@@ -156,11 +156,11 @@ const toGoRegExp = Object.assign(
 );
 
 describeWithPrograms(['dockerfile-utils', 'check-jsonschema'], 'the image and its compose service', () => {
-  test.each(['Dockerfile', 'lib/dump-image/Dockerfile'])('%s passes the linter', (file) => {
+  test.each(['Dockerfile', 'lib/dump-image/Dockerfile'])('%s passes the Dockerfile linter', (file) => {
     expect(runProgram(['dockerfile-utils', 'lint', file])).toBe('');
   });
 
-  test('the Compose service fits the compose specification, and runs the image’s command as its user', () => {
+  test('the Docker Compose file is valid, and uses the image’s command and user', () => {
     const file = 'deploy/compose/compose.yaml';
     expect(runProgram(['check-jsonschema', '--builtin-schema', 'vendor.compose-spec', file])).toContain('ok');
     const { command, user } = readImage();

@@ -94,7 +94,7 @@ function defineTests() {
     expect(await waitForResult(doctor)).toMatchObject({ status: 0, json: { ok: true } });
   });
 
-  test('one Job plans a restore, and the next applies it', async () => {
+  test('a Kubernetes Job applies the restore plan that an earlier Job wrote', async () => {
     expect(await restore('plan', '--out', 'plan.json')).toMatchObject({ status: 0 });
     await fixture.network.halt();
     expect(await restore('apply', 'plan.json', '--fenced', '--json')).toMatchObject({

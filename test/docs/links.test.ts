@@ -58,7 +58,7 @@ describe('the documents', () => {
 });
 
 describe('the manual', () => {
-  test('the index lists every page, and links to the list of runbooks', () => {
+  test('every docs page is linked from the docs index or from a list of runbooks', () => {
     const indexed = ['docs/index.md', ...listLinkedPaths('docs/index.md')];
     const runbooks = ['docs/troubleshooting.md', 'docs/alarms.md']
       .flatMap(listLinkedPaths)

@@ -31,7 +31,7 @@ describeWithEmulator('ministack', 'the delivery to members, deployed where IAM d
     expect(await fixture.lacking(member)).toEqual([]);
   };
 
-  test('the upload workflow checks new consortium members’ buckets, and uploads files that verify', async () => {
+  test('the upload workflow copies verifiable backups to a new consortium member’s bucket', async () => {
     await fixture.join('bank-a');
     expect(await fixture.lacking('bank-a')).not.toEqual([]);
     expect(await fixture.deliver()).toEqual({ status: 'SUCCEEDED' });

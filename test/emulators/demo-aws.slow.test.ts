@@ -176,7 +176,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         return Contents.filter(({ Key = '' }) => /chain\/consortium\/manifests\/\d+\.json$/.test(Key)).length;
       }
 
-      test('a new member registers in the web console, gets earlier files, verifies them and opts out', async () => {
+      test('a new consortium member registers in the web console and receives past backups', async () => {
         const args = ['--member', 'bank-b', '--public-key', deployment.publicKey, '--allow-actions'];
         await using program = await startConsoleProgram(args, deployment);
         await using view = await openConsolePage(getBrowser(), program);

@@ -110,7 +110,7 @@ describeWithEmulator('ministack', 'the API of members, deployed where IAM decide
     expect(await call(bob, 'GET', '/members/bank-b')).toMatchObject(refused);
   });
 
-  test('the operator configures a chain’s backup, and a principal that IAM denies reaches no Lambda', async () => {
+  test('the API lets only principals that IAM allows change a chain’s backup settings', async () => {
     const eve = await user('eve', ['members/*']);
     const olga = await user('olga', ['nodes/*']);
     const set = await call(olga, 'PATCH', '/nodes/consortium/backup', { enabled: true });

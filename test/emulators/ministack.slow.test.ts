@@ -43,14 +43,14 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
     expect(await verifyFolderCopy(network)).toMatchObject({ status: 0, json: { ok: true } });
   });
 
-  test('repeating a backup for the same scheduled time changes nothing, nor does running retention', async () => {
+  test('a backup on AWS is idempotent for the same scheduled time', async () => {
     const before = await listVaultKeys(network);
     expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     expect(await network.retain()).toMatchObject({ status: 'SUCCEEDED' });
     expect(await listVaultKeys(network)).toEqual(before);
   });
 
-  test('a backup on AWS records its error if it lacks a database, and the next one succeeds', async () => {
+  test('a failed backup on AWS records its error, and can be retried', async () => {
     const slot = '2026-11-24T20:00:00Z';
     const run = {
       ...buildRunRequest(slot),

@@ -77,7 +77,7 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     ['cluster', 'aurora', 'aurora-postgresql', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', 'postgres', ['restore', 'done']],
   ] as const)(
-    '%s %s is snapshotted, found by its tags and restored as a new resource',
+    'RDS %s %s is snapshotted and restored as a new resource',
     async (kind, id, engine, steps) => {
       const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
       expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
@@ -93,7 +93,7 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     ['instance', 'ledger', ['restore', 'done']],
     ['cluster', 'aurora', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', ['restore', 'done']],
-  ] as const)('%s %s is restored to a point in time as a new resource', async (kind, id, steps) => {
+  ] as const)('RDS %s %s is restored to a point in time as a new resource', async (kind, id, steps) => {
     const asked = Date.now();
     const reach = await createRestoreWindowReader(client)({ kind, id });
     if (reach === undefined) throw new Error(`${id} has a log`);

@@ -57,7 +57,7 @@ describe('the example of a replica on AWS', () => {
     expect(script).not.toMatch(/shop|VAULT|RECIPIENT|=PIN/);
   });
 
-  test('the AWS replica example fails to deploy unless the installation reports success, also after a change', () => {
+  test('the AWS Lightning replica example deploys only if its install script succeeds', () => {
     const [instance] = Object.values(template.findResources('AWS::EC2::Instance'));
     expect(instance?.['CreationPolicy']).toMatchObject({ ResourceSignal: { Timeout: 'PT20M' } });
     expect(JSON.stringify(instance?.['Properties'].UserData)).toMatch(

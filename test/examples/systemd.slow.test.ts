@@ -32,7 +32,7 @@ describeWithSystemd('a systemd unit, where systemd-analyze is installed', () => 
 });
 
 describe('the systemd unit', () => {
-  test('the systemd unit contains no secret, gains no privileges, and does not restart on an invalid config', async () => {
+  test('the systemd unit is hardened, and contains no secrets', async () => {
     const lines = (await unit()).split('\n');
     expect(lines.filter((line) => line.startsWith('Environment='))).toEqual([]);
     for (const line of [

@@ -50,7 +50,7 @@ describe('the order of physical backups', () => {
     expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
   });
 
-  test('two databases cannot share a server if one elsewhere must be backed up between them', () => {
+  test('two databases cannot share a physical backup if a third must be backed up between them', () => {
     const roles = { a: {}, b: {}, c: {} };
     const plan = sortIntoWaves(
       Object.keys(roles).map((role) => ({ component: role, role })),
@@ -79,11 +79,11 @@ describe('a database restored from a physical backup', () => {
     [{ a: 10 }, false],
     [{ a: 7, begun: 3 }, false],
     [{}, false],
-  ])('whether a physically restored database with %j matches its backup: %s', (values, matches) => {
+  ])('a physical restore that ends at ledger positions %j matches its backup: %s', (values, matches) => {
     expect(matchesCapturedPositions(before, after, read('source', values))).toBe(matches);
   });
 
-  test('a physically restored database must belong to the same node', () => {
+  test('a database restored from a physical backup fails validation if its node id differs', () => {
     expect(matchesCapturedPositions(before, after, read('source', { a: 7 }, 'another'))).toBe(false);
   });
 });

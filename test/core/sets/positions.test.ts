@@ -72,7 +72,7 @@ describe('comparing the databases’ ledger positions', () => {
     expect(verdict).toHaveProperty('violations', [expect.stringContaining('reader-2 (read 4)')]);
   });
 
-  test('the consistency check passes if each upstream database is compared with at least one reader', () => {
+  test('the consistency check passes two upstream databases that each feed a different consumer', () => {
     const readings = [reader(1n, { scope: 'x' }), known('auditor', 'auditor', counter('read', 1n, { scope: 'y' }))];
     const sources = [source(2n, { scope: 'x' }, 's1'), source(2n, { scope: 'y' }, 's2')];
     expect(judged([...readings, ...sources]).status).toBe('proven');
@@ -230,11 +230,11 @@ describe('components that name their source', () => {
     expect(among('source-2')).toMatchObject({ status: 'violated', comparisons: [{ difference: '4' }] });
   });
 
-  test('if the config omits what a database reads from, its position is compared with every candidate', () => {
+  test('the consistency check compares a database with every possible upstream if none is set', () => {
     expect(among(undefined)).toMatchObject({ status: 'violated', comparisons: [{}, { difference: '4' }] });
   });
 
-  test('consistency is unknown if a database reads from one whose ledger position is unreadable', () => {
+  test('the consistency check is inconclusive if an upstream ledger position is unreadable', () => {
     const unread: ComponentReading = {
       component: 'source-1',
       role: 'source',

@@ -22,7 +22,7 @@ describe('a database whose writers were stopped', () => {
     ['the server does not say how many rows were changed', { rowsChanged: undefined }, {}],
     ['the server does not say how many rows were changed', {}, { rowsChanged: undefined }],
     ['its position has changed', {}, { reading: reading('232') }],
-  ])('a database does not count as idle: %s', (why, before, after) => {
+  ])('a backup of a stopped node fails if its database is not idle: %s', (why, before, after) => {
     const judge = () => assertNoWrites('sequencer', { ...quiet, ...before }, { ...quiet, ...after });
     expect(judge).toThrow(NotQuiet);
     expect(judge).toThrow(`sequencer was not quiet while the writers were stopped: ${why}; no backup was made`);

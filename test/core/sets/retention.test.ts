@@ -163,7 +163,7 @@ describe('properties, for any history and policy', () => {
     });
   });
 
-  test('deleting backups never leaves a gap longer than allowed', () => {
+  test('retention never exceeds the maximum time gap between kept backups', () => {
     law((sets, kept, gap = Infinity) => {
       const at = (seq: number) => Date.parse(sets[seq - 1]?.sealedAt ?? '');
       for (const { seq } of sets.filter((set) => !kept.includes(set.seq))) {
@@ -174,7 +174,7 @@ describe('properties, for any history and policy', () => {
     });
   });
 
-  test('retention gives every backup one decision with a reason, and a second pass deletes no more', () => {
+  test('retention is idempotent: a second run deletes no more backups', () => {
     fc.assert(
       fc.property(history, policy, maxGapHours, (sets, rules, gap) => {
         const { decided, kept } = decide(sets, rules, { maxGapHours: gap });

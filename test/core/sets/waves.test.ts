@@ -38,7 +38,7 @@ describe('ordering components into stages', () => {
     expect(plan.order).toEqual([['app', 'sequencer']]);
   });
 
-  test('a database’s backup waits for all databases of the kind that must precede it', () => {
+  test('a participant’s database is backed up only after all of its app databases', () => {
     const given = [placed('app', undefined, 'wallet'), placed('app', undefined, 'scan'), placed('participant')];
     const plan = sortIntoWaves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
     expect(plan.waves).toEqual([['wallet', 'scan'], ['participant']]);
@@ -54,7 +54,7 @@ describe('ordering components into stages', () => {
     expect(() => sortIntoWaves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
   });
 
-  test('a cycle in the backup order is refused even if the node has none of those databases', () => {
+  test('a cycle in the backup order is refused even among database types the node does not use', () => {
     const order = ordering(['mediator', 'sequencer'], ['sequencer', 'mediator']);
     expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
@@ -81,14 +81,14 @@ describe('components that share a database server', () => {
     expect(sortIntoWaves(given, order).waves).toEqual([['app'], ['participant']]);
   });
 
-  test('one database configured for two components is refused, whether they are ordered or not', () => {
+  test('two components of a node cannot be configured with the same database', () => {
     for (const role of ['participant', 'mediator']) {
       const given = [placed('app', database('validator')), placed(role, database('validator'))];
       expect(() => sortIntoWaves(given, order)).toThrow(`app and ${role} are the same database: validator on db:5432`);
     }
   });
 
-  test('two dependent databases on one RDS instance share the snapshot of the earlier one', () => {
+  test('an app and its participant on one RDS instance share one snapshot', () => {
     const plan = sortIntoWaves([placed('participant', instance('prod')), placed('app', instance('prod'))], order);
     const instances = new Map(['app', 'participant'].map((name) => [name, 'prod']));
     expect(plan.waves).toEqual([['app'], ['participant']]);
@@ -108,7 +108,7 @@ describe('components that share a database server', () => {
     );
   });
 
-  test('with writers stopped, any databases may share an instance, but none may be configured twice', () => {
+  test('the backup order does not restrict sharing an RDS instance if writers are stopped', () => {
     expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
     expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),

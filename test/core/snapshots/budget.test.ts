@@ -48,7 +48,7 @@ describe('the number of backups that are kept', () => {
   const cases = policies.flatMap((keep) => periods.map((every) => ({ keep, every })));
 
   test.each(cases)(
-    'the estimated number of kept backups is close, and never too low: $keep every $every s',
+    'the estimated backup count is close and never too low for retention $keep every $every s',
     ({ keep, every }) => {
       for (const [day, real] of keptInFact(36, every, keep).entries()) {
         if (real === undefined) continue;
@@ -90,13 +90,13 @@ describe('the default retention', () => {
     expect(chooseDefaultRetention([])).toBeUndefined();
   });
 
-  test.each([1, 2, 3, 5, 10, 17])('the default retention fits %s validators without an alarm', (count) => {
+  test.each([1, 2, 3, 5, 10, 17])('the default retention keeps %s validators below the RDS snapshot quota alarm', (count) => {
     const nodes = Array.from({ length: count }, () => validator);
     const keep = chooseDefaultRetention(nodes) ?? {};
     expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
   });
 
-  test('the default retention reports when even one backup per node exceeds the quota', () => {
+  test('an RDS snapshot quota too small for even one backup per node is reported', () => {
     const nodes = Array.from({ length: 40 }, () => validator);
     const [budget] = computeSnapshotBudgets(nodes, chooseDefaultRetention(nodes));
     expect(budget?.failsOnDay).toBe(1);

@@ -26,7 +26,7 @@ function prune(copies: readonly StoredCopy[], keep: RetentionCounts, hour = 10_0
 }
 const listKept = (...args: Parameters<typeof prune>) => prune(...args).map(({ id }) => id);
 
-test('retention limits the number of snapshot copies, and keeps only the last of a replaced database', () => {
+test('off-site retention keeps only the last snapshot of a database that was replaced', () => {
   const keep = { keepLast: 6, daily: 3, weekly: 2 };
   let copies: StoredCopy[] = [];
   for (let seq = 0; seq < 6 * 40; seq++) {
@@ -56,7 +56,7 @@ test('retention keeps fourteen daily Aurora backups, although all were copied on
   expect(prune(copies, { keepLast: 6, daily: 14 })).toEqual(copies);
 });
 
-test('a backup that is copied after midnight counts for its own day, and only once', () => {
+test('daily retention dates a snapshot copy by when it was taken, not when it was copied', () => {
   const copies = [aurora(1, 19, 20), aurora(2, 23, 24), aurora(3, 43, 44), aurora(4, 47, 48)];
   expect(listKept(copies, { daily: 2 })).toEqual(['a2', 'a4']);
 });
@@ -68,7 +68,7 @@ test('off-site retention keeps a backup protected from deletion, and a snapshot 
   expect(listKept(copies, { keepLast: 1 }, 100)).toEqual(['a1', 'b1', 'a3', 'a4', 'b4']);
 });
 
-test('neither changed tags nor a flood of new snapshot copies make retention delete earlier days', () => {
+test('off-site retention keeps daily snapshots despite tampered tags or a flood of new copies', () => {
   const days = [0, 24].flatMap((hour) => [copy(hour, 'a', hour), copy(hour, 'b', hour)]);
   const retagged = days.map((each, index) => ({ ...each, node: 'other', seq: index, slot: atHour(-99).toISOString() }));
   const flood = Array.from({ length: 50 }, (_, n) => copy(100 + n, 'a', 48));

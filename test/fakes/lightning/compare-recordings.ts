@@ -55,7 +55,7 @@ export const testModelAgainstRecordings = (recordings: readonly string[]): void 
     };
 
     test.each(recordings)(
-      '%s: the lightningd model sends the same bytes as a real one, and has the same database',
+      '%s: the fake lightningd sends the same database writes as a real one',
       async (name) => {
         const sent: string[] = [];
         const file = join(folder, `${name}-model.sqlite3`);

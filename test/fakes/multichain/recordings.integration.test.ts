@@ -117,7 +117,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
   const start = async (options: Partial<NodeOptions> & { chain: Chain }, like: Recording) =>
     await startNode({ password: extractPassword(like), ...options });
 
-  test('the fake answers like a real MultiChain node for valid and invalid calls of every form', async () => {
+  test('the fake MultiChain node answers valid and invalid RPC calls like a real one', async () => {
     const reads = read('02-read');
     const chain = buildRecordedChain(reads, 59);
     const protocol = read('03-protocol').filter(({ name }) => !LEFT_OUT.test(name));
@@ -150,7 +150,7 @@ describeWithRecordings('the fake answers like the recordings of a real MultiChai
     expect(imports.length).toBeGreaterThan(20);
   });
 
-  test('the fake answers like a real MultiChain node for a restore into a node that had one key', async () => {
+  test('the fake MultiChain node answers like a real one when restored with initprivkey', async () => {
     const chain = buildRecordedChain(read('02-read'), 99);
     const restore = read('14-keyonly-initprivkey').filter(({ name }) => !LEFT_OUT.test(name));
     const fixed = { getinfo: parseResult(getRecording(restore, 'initprivkey.getinfo')) };

@@ -50,7 +50,7 @@ const writeDumps = (set: 'a' | 'b') =>
   );
 
 describe('importDumps', () => {
-  test('importDumps imports dumps as a backup, reports progress for each, and then rejects older dumps', async () => {
+  test('importDumps turns existing database dumps into a backup', async () => {
     const files = await writeDumps('a');
     const observed: string[] = [];
     const backup = await importDumps(ctx, {

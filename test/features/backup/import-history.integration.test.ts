@@ -10,7 +10,7 @@ import { buildToyChain } from '../../support/chain/writer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
-test('importing chain exports stores the main chain’s files once, and warns about the others', async () => {
+test('importing exported blocks skips non-canonical files with a warning', async () => {
   await using chain = await startChainCli(8);
   const { blocks, hashes } = await buildToyChain(buildBranch(8, 1));
   const toBlock = (block: number) => ({

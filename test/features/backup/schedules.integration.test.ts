@@ -14,7 +14,7 @@ import { assertMatchesSchema } from '../../support/json-result.ts';
 const node = 'consortium';
 const at = '2026-11-01T07:00:00.000Z';
 
-test('a chain uses the config’s schedule until it is changed, and a change records who made it', async () => {
+test('changing a chain’s backup schedule records who changed it, and when', async () => {
   await using chain = await startChainCli(1);
   const ctx = await loadTestContext({ cwd: chain.cwd, clock: { now: () => new Date(at) } });
   const initial = await listChainSchedules(ctx);

@@ -104,7 +104,7 @@ test('`status --vault` needs no config, and passes only a vault that it has veri
   expect((await site.cli('status', '--check', '--vault', 'unmounted')).exit).not.toBe(0);
 });
 
-test('an inaccessible second vault in another account is not checked, and raises no alarm', async () => {
+test('health checks skip an inaccessible off-site vault in another AWS account', async () => {
   await site.backUpRds();
   const s3 = site.keep(await serve((_, response) => response.writeHead(403).end()));
   process.env['AWS_ENDPOINT_URL_S3'] = s3.origin;
@@ -115,7 +115,7 @@ test('an inaccessible second vault in another account is not checked, and raises
   expect(notChecked).toContainEqual(expect.objectContaining({ id: 'second-vault', subject: 'bank' }));
 });
 
-test('`restore plan` names newer backups in the second vault, also of a node whose schedule is off', async () => {
+test('`restore plan` warns if the off-site vault has a newer backup, even of a disabled node', async () => {
   const { node } = await site.backUpUsers();
   await site.forget(async () => {
     await site.backUpNodes(node);
@@ -160,7 +160,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     return { bank, sync };
   }
 
-  test('a participant’s backup that is ahead of the sequencer’s counts only after the sequencer’s next backup', async () => {
+  test('a participant’s backup is restorable only once the sequencer’s backup has caught up', async () => {
     const { bank, sync } = await backUpBoth();
     await sync.moveTo(40);
     await bank.moveTo(30);
@@ -180,7 +180,7 @@ describeWithPostgres('a participant and its sequencer', () => {
     expect(await ask()).toMatchObject({ exit: 1, restorable: 'no', reason: expect.stringContaining('pruned') });
   });
 
-  test('without the nodes’ credentials, checks use only the vault and report the nodes as not checked', async () => {
+  test('health checks report a node as not checked if its database credentials are missing', async () => {
     await backUpBoth();
     for (const name of ['PARTICIPANT_URL', 'SEQUENCER_URL']) delete site.env[name];
     const { exit, findings, notChecked } = await ask();

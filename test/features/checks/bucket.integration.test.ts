@@ -43,7 +43,7 @@ test('doctor passes a bucket in the account with versioning and Object Lock', as
   ]);
 });
 
-test('a vault in a folder has no bucket to check', async () => {
+test('the S3 bucket checks are skipped for a vault in a local folder', async () => {
   expect(await listMessages(configOf('').replace(/s3: \{[^}]*\}/, 'folder: ./vault'))).toEqual([]);
 });
 
@@ -62,7 +62,7 @@ test('the expected bucket owner defaults to the deployment’s account', async (
   ]);
 });
 
-test('a bucket that cannot be inspected is not reported as someone else’s', async () => {
+test('a 403 from the vault’s bucket is reported as access denied, not as a wrong owner', async () => {
   s3.plan('HeadBucket', { status: 403, code: 'AccessDenied' }, 2);
   s3.plan('GetBucketVersioning', { status: 403, code: 'AccessDenied' });
   expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
@@ -85,7 +85,7 @@ test.each(['Suspended', undefined] as const)(
   },
 );
 
-test('a server without versioning support is reported as unversioned', async () => {
+test('a bucket on an S3 server without versioning support gets a warning', async () => {
   s3.plan('GetBucketVersioning', { status: 501, code: 'NotImplemented' }, 5);
   expect(await listMessages(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
 });
@@ -150,7 +150,7 @@ describe('lifecycle rules', () => {
     expect(await checkBeforeDeploy()).toEqual([]);
   });
 
-  test('unreadable lifecycle rules fail no check, and get a warning before deploying', async () => {
+  test('unreadable S3 lifecycle rules cause only a warning, before deployment', async () => {
     s3.plan('GetBucketLifecycleConfiguration', { status: 403, code: 'AccessDenied' }, 2);
     expect(await listProblems(deployed(OURS))).toEqual([]);
     expect(await checkBeforeDeploy()).toMatchObject([{ level: 'warn', text: expect.stringMatching(/^not checked/) }]);

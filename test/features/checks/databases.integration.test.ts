@@ -26,7 +26,7 @@ describe('the positions of a running node', () => {
     expect(finding).toMatchObject({ level: 'fail', text: expect.stringContaining('25 ahead of participant') });
   });
 
-  test('the check of a running node shows its ledger positions if they are consistent', () => {
+  test('the health check passes a running node with consistent ledger positions', () => {
     expect(check('16', '99')).toMatchObject([{ level: 'ok', text: expect.stringContaining('16 ≤ participant 99') }]);
   });
 });

@@ -19,7 +19,7 @@ import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/d
 
 const IDS = ALL_CHECKS.map(({ id }) => id);
 
-test('every health check has a test with its fault, and is in the manual', () => {
+test('every health check is documented and has a fault injection test', () => {
   expect(Object.keys(FAULTS).sort()).toEqual(IDS.toSorted());
   const manual = readFileSync(new URL('../../../docs/checks.md', import.meta.url), 'utf8');
   expect(IDS.filter((id) => !manual.includes(`\`${id}\``))).toEqual([]);
@@ -113,7 +113,7 @@ describeWithPostgres('every command that reports checks shows the fault, or list
   afterAll(() => validator.stop());
 
   test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))(
-    'every health report shows a failure of the check $id, or lists it as not checked',
+    'a fault for health check $id appears in every report, as failed or as not checked',
     async (row) => {
       await using site = await openSite();
       await row.cause(site, validator);

@@ -65,7 +65,7 @@ describe('recorded results of commands', () => {
     expect(await readStatus(site)).toMatchObject({ exit: 0, backup: 'users/2' });
   });
 
-  test('a changed or wrong encryption key raises an alarm until a new backup was decrypted', async () => {
+  test('changing the encryption key raises an alarm until the new key has decrypted a backup', async () => {
     await using site = await openSite();
     await useKey(site, 'old.txt');
     const { node } = await site.backUpUsers();
@@ -98,7 +98,7 @@ describe('recorded results of commands', () => {
     expect((await listVault(site)).filter((name) => /^(?:evidence|drills)/.test(name))).toEqual([]);
   });
 
-  test('a damaged record of verification results counts as unknown, not as good', async () => {
+  test('status reports restorability as unknown if the saved verify result is corrupt', async () => {
     await using site = await openSite();
     await site.backUpUsers();
     await changeNewestFile(site);

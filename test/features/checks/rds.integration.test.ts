@@ -66,7 +66,7 @@ test('doctor fails each RDS database that is a read replica, a cluster member, i
   expect((await found())[2]).toMatch(/^unknown UnknownStatus: .*dreaming/);
 });
 
-test('doctor fails an RDS database whose default KMS key prevents copies, and warns if unencrypted', async () => {
+test('doctor fails an RDS database whose default KMS key prevents off-site snapshot copies', async () => {
   expect((await found('secondVault: { folder: ./second }\n'))[0]).toMatch(/^fail .*default key/);
   rds.addInstance('ledger-1', { StorageEncrypted: false });
   expect((await found()).slice(0, 2)).toEqual([

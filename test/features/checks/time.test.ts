@@ -55,7 +55,7 @@ async function assess(hours: number, { hasConfig = true } = {}) {
 }
 
 describe('an idle or stalled synchronizer', () => {
-  test('a synchronizer with no event for a day, or none since an upgrade, counts as idle and not as stalled', async () => {
+  test('a synchronizer that is merely idle is not reported as stalled', async () => {
     await backUp(0, { eventHours: [-25, -45 * 24] });
     expect(await assess(1)).toMatchObject({ restorable: 'yes', lossSeconds: 3600, findings: [] });
   });
@@ -63,7 +63,7 @@ describe('an idle or stalled synchronizer', () => {
   test.each([
     [3, 'yes'],
     [45, 'no'],
-  ])('a synchronizer stalled for %i days is reported, and its backups count as that old', async (days, restorable) => {
+  ])('a synchronizer stalled for %i days raises the RPO alarm despite a recent backup', async (days, restorable) => {
     await backUp(0, { eventHours: [-days * 24] });
     const answer = await assess(0);
     expect(answer).toMatchObject({ restorable, alarms: ['RPO_EXCEEDED'] });
@@ -75,13 +75,13 @@ describe('an idle or stalled synchronizer', () => {
 });
 
 describe('overdue checks without a config', () => {
-  test('the schedule in the manifest decides when a backup is overdue', async () => {
+  test('without a config, the RPO alarm uses the schedule in the backup’s manifest', async () => {
     await backUp(0);
     expect(await assess(5, { hasConfig: false })).toMatchObject({ needsAttention: false, maxLossSeconds: 6 * 3600 });
     expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('a node removed from the config of `serve` is not overdue, unless the record of its removal is forged', async () => {
+  test('a node removed from the config of `serve` raises no RPO alarm', async () => {
     await backUp(0);
     await serveOnce(await folder.load([SET_NODE]));
     const chain = CHAIN_NODE_CONFIG.replace('enabled: true', 'enabled: false');
@@ -94,7 +94,7 @@ describe('overdue checks without a config', () => {
     expect(await assess(48, { hasConfig: false })).toMatchObject({ alarms: ['RPO_EXCEEDED'] });
   });
 
-  test('`prune` marks a disabled node as not overdue, until it is backed up again', async () => {
+  test('after `prune`, a disabled node raises no RPO alarm until it is backed up again', async () => {
     await backUp(0);
     await pruneBackups(await folder.load([SET_NODE.replace('every', 'enabled: false, every')]), { node: 'toy-1' });
     expect(await assess(48, { hasConfig: false })).toMatchObject({ needsAttention: false });
@@ -121,7 +121,7 @@ describe('the scheduler', () => {
       nodes: ['toy-1'],
     });
 
-  test('the next run is shown while runs start on time, and a missed run is reported', async () => {
+  test('the health check reports a scheduled backup that did not start on time', async () => {
     await backUp(0);
     expect(await assess(1)).toMatchObject({ nextRunAt: atHour(4).toISOString(), findings: [] });
     const late = await assess(5);
@@ -139,7 +139,7 @@ describe('the scheduler', () => {
     expect(await assess(5)).toMatchObject({ alarms: [], nextRunAt: atHour(8).toISOString() });
   });
 
-  test('the scheduler is not reported missing between two runs of `serve --once`, and a damaged heartbeat is ignored', async () => {
+  test('the scheduler is not reported as down between two runs of `serve --once`', async () => {
     await backUp(0);
     await serveOnce(await folder.load([SET_NODE]));
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
@@ -148,7 +148,7 @@ describe('the scheduler', () => {
   });
 });
 
-test('a backup that takes over half its interval gives a warning, and more time before it is overdue', async () => {
+test('a slow backup extends the time until the RPO alarm fires', async () => {
   await backUp(0, { runHours: 3 });
   const { alarms, findings } = await assess(7);
   expect([alarms, findings.some(({ message }) => message.includes('would lose'))]).toEqual([[], false]);

@@ -18,7 +18,7 @@ test.each([
   'file:///var/lib/a-folder-with-a-very-long-name/vault',
   'https://a-host-with-a-very-long-name/api/validator/v0',
   'postgres://db.internal:5432/participant_of_the_validator_1',
-])('redaction leaves %s as it is', (text) => {
+])('secret redaction leaves %s unchanged', (text) => {
   expect(redactJson(text, [])).toBe(text);
 });
 

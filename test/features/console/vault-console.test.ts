@@ -127,7 +127,7 @@ describe('verification results', () => {
     expect(await readStates()).toEqual(['bad', 'stale', 'never']);
   });
 
-  test('a console that cannot record verification results says that they are not kept', async () => {
+  test('the console tells the user if it cannot save a backup’s verification result', async () => {
     const { service, read } = await openCopy(true);
     service.startAction({ kind: 'verify', backup: 'validator-1/30' });
     await service.waitUntilIdle();
@@ -146,19 +146,19 @@ describe('a vault with problems', () => {
     ['damaged', 'format.json', '{'],
     ['newer', 'format.json', '{"format":"ledgerhold/vault/2"}'],
     ['newer', 'format-2.json', '{}'],
-  ])('in the console, the vault is shown as %s if %s contains %s', async (kind, key, text) => {
+  ])('the console shows the vault as %s if its format version file %s contains %s', async (kind, key, text) => {
     const { service, vault } = await openCopy();
     vault.overwrite(key, Buffer.from(text));
     expect((await service.readState()).fault?.kind).toBe(kind);
   });
 
-  test('a vault without its format.json is shown as damaged, not as empty', async () => {
+  test('the console shows a vault as damaged if its format version file is missing', async () => {
     const { service, vault } = await openCopy();
     await vault.remove('format.json');
     expect((await service.readState()).fault?.kind).toBe('damaged');
   });
 
-  test('a vault that goes away is shown as unreachable at the next poll, and no cached view is served', async () => {
+  test('the console shows a vault outage at the next poll instead of serving cached data', async () => {
     const { service, read, wait, vault } = await openCopy();
     await read('overview');
     const fail = () => {
@@ -173,7 +173,7 @@ describe('a vault with problems', () => {
     await expect(read('overview')).rejects.toThrow(VaultUnavailable);
   });
 
-  test('the console does not show an unreadable restore test record as absent', async () => {
+  test('the console reports a corrupt restore test result as unreadable', async () => {
     const { read, vault } = await openCopy();
     vault.overwrite('drills/validator-1/00000001.json', Buffer.from('{'));
     expect((await read('recovery', NODE)).unreadable).toHaveLength(1);

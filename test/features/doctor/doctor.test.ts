@@ -21,7 +21,7 @@ test('a doctor check that throws is reported with its kind of error, and the lat
   expect(report.checks.map(({ check }) => check.id)).toContain('machine');
 });
 
-test('before a deployment, a config without anything on AWS is valid, with a warning that its node cannot run there', async () => {
+test('doctor warns before deployment about a node that no Lambda can back up', async () => {
   const report = await runPreDeployChecks(await folder.load([SET_NODE]));
   expect(toDoctorJson(report).findings).toMatchObject([
     { check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' },

@@ -15,7 +15,7 @@ import { runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const key = `1220${'5a'.repeat(32)}`;
 
-test('revoking a node’s old key is unsafe while its current keys cannot be read', async () => {
+test('key rotation reports revoking the old key as unsafe if the node’s keys are unreadable', async () => {
   await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
   const before = await recheckNewestRotationSet(ctx, {});

@@ -112,7 +112,7 @@ afterEach(async () => {
 });
 
 describe('the check before a start replaces', () => {
-  test('Lightning startup repairs a database that lost its last commit, and keeps one old file', async () => {
+  test('Lightning startup repairs a database that lost its last commit in a crash', async () => {
     for (const version of [STORED - 1, STORED]) {
       writeDatabase(version);
       chmodSync(file, 0o640);
@@ -149,7 +149,7 @@ describe('the check before a start replaces', () => {
     expect(await check()).toMatchObject({ status: 'GUARDED', repair: { version: STORED + 2 } });
   });
 
-  test('Lightning startup finishes an interrupted database repair without overwriting the saved old file', async () => {
+  test('Lightning startup resumes an interrupted database repair, keeping the pre-repair copy', async () => {
     writeDatabase(STORED - 1);
     writeJournal(STORED - 1);
     renameSync(file, `${file}.old-crash`);
@@ -259,7 +259,7 @@ describe('the check before a start refuses, and changes no file,', () => {
   });
 });
 
-test('a lost write buffer raises an alarm and blocks Lightning startup until the database is reuploaded', async () => {
+test('a Lightning node that lost its write buffer cannot start until its database is reuploaded', async () => {
   writeDatabase(STORED);
   const node = await connect();
   await node.allowSpool('lost');
@@ -272,7 +272,7 @@ test('a lost write buffer raises an alarm and blocks Lightning startup until the
   expect(await check()).toMatchObject({ status: 'GUARDED' });
 });
 
-test('`lightning snapshot` warns and keeps a copy if it rolls back an unfinished commit', async () => {
+test('`lightning snapshot` copies the database before rolling back an unfinished commit', async () => {
   writeDatabase(STORED + 2);
   writeJournal(STORED + 2);
   const bytes = readFileSync(file);

@@ -64,7 +64,7 @@ function uploadDatabase() {
   return uploadStoppedNodeDatabase(ctx, OLD);
 }
 
-test('lightning check refuses a node whose config lacks the line that setup printed', async () => {
+test('`lightning check` fails if lightningd’s config does not load the plugin', async () => {
   const setup = await setUpPlugin(ctx, { ...OLD, aloneAfter: 30 });
   expect(setup).toMatchObject({ node: 'shop', replica: { host: '127.0.0.1' } });
   expect(setup.steps).toContainEqual([`Add this line to ${join(cwd, 'old/bitcoin/config')}:`, setup.line]);

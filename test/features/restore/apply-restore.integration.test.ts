@@ -101,7 +101,7 @@ describe('a plan for RDS', () => {
       expect((await network.cli('restore', ...other, '--vault', 'copy')).stderr).toContain('--vault has no effect');
   });
 
-  test('an RDS restore plan needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {
+  test('an RDS restore is refused without the config or the required approvals', async () => {
     await using network = await planBank();
     const cwd = network.folder;
     await expect(apply(createTestVaultContext({ cwd }, { vault: 'vault' }), { fenced: {} })).rejects.toMatchObject({
@@ -117,7 +117,7 @@ describe('a plan for RDS', () => {
   });
 });
 
-test('a chain restore needs a folder, cannot be undone, and is previewed without creating the folder', async () => {
+test('a dry run of a chain restore does not create the data directory', async () => {
   await using network = await openNetworkCli();
   const { cwd } = network;
   const blocks = await buildToyChain([{}, ...buildBranch(5, 1)]);

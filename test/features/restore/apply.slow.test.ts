@@ -53,7 +53,7 @@ describeWithPostgres('restore apply', () => {
   };
   const steps = (into: RestoreStep[]) => (step: RestoreStep) => void into.push(step);
 
-  test('restore apply loads into temporary databases, checks them, and swaps the names; the old ones stay', async () => {
+  test('restore apply swaps in the restored databases by renaming, and keeps the old ones', async () => {
     const { plan, options } = await fixture.target('plain');
     const seen: RestoreStep[] = [];
     expect(await restoreAndSwapDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
@@ -166,7 +166,7 @@ describeWithPostgres('restore apply', () => {
     expect([await rowsIn('twice_app'), await commentOf('twice_app')]).toEqual([0, 'ours since 2020']);
   });
 
-  test('two databases can be restored together after one of them was restored alone and used', async () => {
+  test('a node can be fully restored after only one of its databases was restored and modified', async () => {
     const { plan, options } = await fixture.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
     await restoreAndSwapDatabases({ ...again(plan), components: alone }, options);
@@ -175,7 +175,7 @@ describeWithPostgres('restore apply', () => {
     expect(await rowsIn('half_participant')).toBeGreaterThan(0);
   });
 
-  test('a new restore plan redoes what an earlier one left half done', async () => {
+  test('a restore with a new plan succeeds after an earlier restore was aborted halfway', async () => {
     const { plan, options } = await fixture.target('parts');
     const end = new AbortController();
     // The app's is restored by then, and neither is in place.
@@ -215,7 +215,7 @@ describeWithPostgres('restore apply', () => {
     }
   });
 
-  test('a restore uses fewer jobs on a server with few connections; with too few, it can be continued later', async () => {
+  test('a restore reduces its parallel jobs to fit the PostgreSQL connection limit', async () => {
     const { plan, options } = await fixture.target('few');
     const { server } = fixture.network;
     const admin = await connectPostgres(server.url('postgres'));
@@ -303,7 +303,7 @@ describeWithPostgres('restore apply', () => {
     expect((await restoreAndSwapDatabases(plan, as('modest', options)))[0]?.lost).toEqual(['log_statement']);
   });
 
-  test('a user who may not act as the owner is refused before anything is restored', async () => {
+  test('a restore is refused if the user is not a member of the database owner’s role', async () => {
     const { plan, options, admin } = await ownedBy('landlord', 'rented');
     await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
     await expect(restoreAndSwapDatabases(plan, as('tenant', options))).rejects.toMatchObject({
@@ -320,7 +320,7 @@ describeWithPostgres('restore apply', () => {
     await landlord.end();
   });
 
-  test('a server that denies the user access to new databases is detected before the restore', async () => {
+  test('a restore is refused up front if pg_hba.conf blocks its temporary database', async () => {
     const { plan, options } = await fixture.target('listed');
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     const file = join(fixture.network.server.socketDir, 'data/pg_hba.conf');
@@ -444,7 +444,7 @@ describeWithPostgres('restore apply', () => {
       vault,
     });
 
-  test('an interrupted undo continues, even if each database has its own user', async () => {
+  test('a failed undo of a restore can be resumed, even if the databases have different owners', async () => {
     const { plan, options, admin } = await ownedBy('tenant_a', 'users');
     await admin.query(`CREATE ROLE tenant_b LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
     await admin.query('ALTER DATABASE users_participant OWNER TO tenant_b');
@@ -567,7 +567,7 @@ describeWithPostgres('restore apply', () => {
     expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
   });
 
-  test('a program that wrote during the restore is detected even after it left, and nothing is replaced', async () => {
+  test('a restore replaces nothing if a client wrote to the target database meanwhile', async () => {
     const { plan, options } = await fixture.target('crept');
     await sql('crept_app', 'CREATE TABLE orders (id int)');
     let writing: Promise<void> | undefined;

@@ -162,7 +162,7 @@ test('a backup with snapshots is not restore-tested locally', async () => {
   await expect(drilled()).rejects.toMatchObject({ ...refused, remedy: expect.stringContaining('aws.drills') });
 });
 
-test('the restore test runs locally for a named backup, another vault, or a node that AWS does not test', async () => {
+test('a restore test runs locally if the AWS deployment does not cover the requested backup', async () => {
   for (const asked of [{ set: 'toy-1/1' }, { vault: './other' }, { node: 'another' }]) {
     expect(await drilled(asked)).toBeUndefined();
   }

@@ -62,7 +62,7 @@ test('a node that fails after being healthy fails the restore test, with its las
   ]);
 });
 
-test('a restore test does not mistake a program that already listens at the address for the node', async () => {
+test('a restore test is inconclusive if the node’s health check port is already in use', async () => {
   const [port = 0] = await reserveFreePorts(1);
   await using live = createServer((_, response) => response.end()).listen(port, '127.0.0.1');
   await once(live, 'listening');

@@ -67,7 +67,7 @@ describeWithPostgres('a restore test', () => {
     expect(running).toBe(0);
   });
 
-  test('a restore test needs only a vault and its keys, and then leaves no record', async () => {
+  test('a restore test runs without a config file, but cannot save its result', async () => {
     await writeFile(join(fixture.folder, 'drill-identity.txt'), fixture.identity);
     const access = { vault: fixture.vault.url, publicKey: [fixture.keys.publicKey] };
     const ctx = createTestVaultContext({ cwd: fixture.folder }, access);

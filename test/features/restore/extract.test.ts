@@ -34,7 +34,7 @@ test('extracting one dump from the newest backup writes a new file that only its
   await expect(extractComponent(ctx, request)).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('without a public key, the named backup is extracted with a warning', async () => {
+test('extracting a dump without a public key warns that the backup is unverified', async () => {
   const events: ProgressEvent[] = [];
   const ctx = createTestVaultContext({ cwd, events }, { vault: 'vault' });
   expect(await extractComponent(ctx, { component: 'participant', to: 'x', set: '1' })).toMatchObject({

@@ -79,7 +79,7 @@ test('restoring users lists a missing user in a dry run, and creates it in a rea
   expect(participant.state.users.has('alice')).toBe(true);
 });
 
-test('after a restore, the command deduplication wait lasts until ledger time passes its deadline', async () => {
+test('the post-restore wait for Canton command deduplication is measured in ledger time', async () => {
   const { state } = participant;
   state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
   const stopped = '2020-01-01T08:00:00Z';

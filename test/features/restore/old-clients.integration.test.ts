@@ -55,7 +55,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     await monitor.end();
   });
 
-  test('an old instance’s clients are unknown if the instance does not answer, or no login is configured', async () => {
+  test('a restore reports the old RDS instance’s clients as unknown if it cannot log in', async () => {
     const gone = new URL(server.url('postgres'));
     gone.username = 'nobody';
     for (const found of [await clientsAt(gone.href), await clientsAt('', '{ rds: old }')]) {

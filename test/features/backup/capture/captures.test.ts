@@ -56,7 +56,7 @@ describe('createLocalCaptures', () => {
     job.resolve(captured);
   });
 
-  test('polling a dump returns when it ends or the wait is over', async () => {
+  test('long-polling a dump returns when the dump finishes or the poll times out', async () => {
     const { captures, job } = fixture();
     const handle = await captures.start(order);
     expect(await captures.poll(handle, 0.01)).toEqual({ ended: false, progress: { bytes: 7 } });
@@ -67,7 +67,7 @@ describe('createLocalCaptures', () => {
     expect(await captures.finish(handle)).toBe(captured);
   });
 
-  test('a failed dump is reported once, and each later request for its result gets the original error', async () => {
+  test('polling a failed dump rethrows its original error', async () => {
     const { captures, job, events } = fixture();
     const handle = await captures.start(order);
     const failure = new Error('it broke');

@@ -214,7 +214,7 @@ describe('retention of chunks', () => {
     expect(await read(vault, 1)).toBe('x');
   });
 
-  test('an older release’s retention, which does not know chunks, removes none that a backup needs', async () => {
+  test('pruning by a release without incremental backups deletes no chunk that is in use', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await backup(vault, 1, { a: 'aaa', log: 'y' });

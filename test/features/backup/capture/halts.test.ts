@@ -43,7 +43,7 @@ async function leaveNote(holder: string | null): Promise<void> {
 }
 
 describe('a service that is stopped for a backup', () => {
-  test('a service stopped for a backup is restarted afterwards, and the stop is recorded meanwhile', async () => {
+  test('a service stopped for a backup is restarted afterwards', async () => {
     const each = service();
     expect(await withServiceStopped(of, each, ports, signal, async () => 'done')).toMatchObject({ value: 'done' });
     expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
@@ -66,7 +66,7 @@ describe('a service that is stopped for a backup', () => {
     }
   });
 
-  test('a service stopped for one backup is not stopped again by a second', async () => {
+  test('a backup is refused if a concurrent backup has already stopped the same service', async () => {
     const first = service();
     const second = service();
     const both = withServiceStopped(of, first, ports, signal, () =>
@@ -77,7 +77,7 @@ describe('a service that is stopped for a backup', () => {
     expect(await restartAbandonedServices(ports, () => first)).toEqual([]);
   });
 
-  test('a failed service restart is retried by this process and by the next', async () => {
+  test('if a service fails to restart after a backup, the restart is retried later', async () => {
     const down = {
       name: 'LeftStopped',
       message: 'replica DOES NOT RUN: a backup stopped it at 2026-11-21T08:00:00.000Z, and it does not start again',
@@ -139,7 +139,7 @@ describe('a service that a killed process has left stopped', () => {
     expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ node: 'replica' }]);
   });
 
-  test('a service left stopped is reported if it is no longer in the config', async () => {
+  test('restarting a service that a backup left stopped fails if it is no longer configured', async () => {
     await leaveNote(null);
     expect(await restartAbandonedServices(ports, () => undefined)).toMatchObject([
       { error: { name: 'HaltForgotten' } },

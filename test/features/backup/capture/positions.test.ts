@@ -13,7 +13,7 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 const part = { component: 'main', role: 'ledger' };
 
 describe('createPositionReader', () => {
-  test('reading a database’s ledger position passes on the result unchanged, even if it is unknown', async () => {
+  test('the node id check lets a valid or unknown ledger position through unchanged', async () => {
     expect(await createValidatingPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
     expect(await createValidatingPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);

@@ -58,7 +58,7 @@ const options = { executionId: 'test-1' };
 const manifests = (vault: MemoryVault) => listManifestSeqs(vault, run.node);
 
 describe('a backup with the real steps', () => {
-  test('the workflow stores a backup, and a second run for the same time does nothing', async () => {
+  test('the backup workflow is idempotent for the same scheduled time', async () => {
     const { vault, log, runtime } = fixture();
     const state = await runtime.backup(run, options);
     expect(state.sealManifest).toMatchObject({ set: 'toy-1/1', verdict: 'proven' });

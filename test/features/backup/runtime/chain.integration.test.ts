@@ -22,7 +22,7 @@ async function expectSound({ vault, node, records }: HistoryFixture): Promise<vo
 }
 
 describe('a run over a chain', () => {
-  test('a chain backup exports from genesis into files, and a second run for the same time does nothing', async () => {
+  test('the first chain backup exports every block from genesis to the head', async () => {
     const it = await createHistoryFixture(10);
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, records: 3, orphaned: 0, head: 9 });
     await expectSound(it);
@@ -115,7 +115,7 @@ describe('a run over a chain', () => {
     ]);
   });
 
-  test('a chain backup keeps an existing file with other blocks, and gives the new file another name', async () => {
+  test('a chain backup picks a new file name rather than overwrite different blocks', async () => {
     const it = await createHistoryFixture(4);
     const foreign = Buffer.concat((await buildToyChain(buildBranch(4, 2))).blocks as Uint8Array[]);
     it.vault.objects.set(`chain/${CHAIN_NODE}/one-block-0-3.rlp`, foreign);
@@ -191,7 +191,7 @@ describe('a run over a chain', () => {
     expect(entries.map(({ canonical }) => canonical)).toEqual([true, true, true]);
   });
 
-  test('after a reorganization, a backup records the hash that replaced each orphaned file’s last block', async () => {
+  test('after a chain reorganization, the backup records the new canonical block hashes', async () => {
     const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));

@@ -75,7 +75,7 @@ describe('a local workflow run', () => {
     expect(await run.run({ n: 0 }, options)).toEqual({ n: 0, a: { out: ['run-1', 0] }, b: ['run-1', 0] });
   });
 
-  test('the local workflow engine retries listed errors, and rethrows others unchanged', async () => {
+  test('the local workflow engine retries only errors that match the task’s Retry rule', async () => {
     const calls: string[] = [];
     const error = broken();
     const definition = machine('A', { A: task('a', { Retry: retry, Catch: catchAll, End: true }), ...baseOptions });
@@ -250,7 +250,7 @@ describe('a Map state', () => {
 });
 
 describe('aborting a local workflow run', () => {
-  test('aborting a workflow stops running tasks, starts no more, runs the catch handler, and returns the reason', async () => {
+  test('aborting a workflow cancels its tasks before running the catch handler', async () => {
     const log: string[] = [];
     const stop = new AbortController();
     const reason = new Error('Ctrl-C');
@@ -310,7 +310,7 @@ describe('a definition and its steps', () => {
     ).toThrow('b is given the contract of c');
   });
 
-  test('a workflow is refused if it uses a feature that the local engine would run differently', () => {
+  test('the local workflow engine rejects unsupported Step Functions features such as JSONata', () => {
     expect(() =>
       createLocalWorkflowRuntime({ definition: { ...definition, QueryLanguage: 'JSONata' }, steps: {} }),
     ).toThrow('QueryLanguage');

@@ -54,7 +54,7 @@ nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, me
     expect(await runCheck('plain')).toEqual(['fail plain has no Object Lock, so no deployed step could write']);
   });
 
-  test('doctor reports compliance-mode Object Lock that the config would weaken, or that blocks pruning', async () => {
+  test('doctor warns if compliance-mode Object Lock conflicts with the config or with retention', async () => {
     const ObjectLockRetainUntilDate = new Date(Date.now() + 86_400_000);
     await vault('old', { ObjectLockMode: 'COMPLIANCE', ObjectLockRetainUntilDate });
     const weaker = 'warn the records in old are locked in compliance mode, and new ones will be in governance mode';

@@ -54,7 +54,7 @@ describeWithEmulator('ministack', 'the names of a network in an account', (pytho
     return catchAccessDeniedAsWarning(() => check.run({ config, nodes: [] } as unknown as DeployContext));
   }
 
-  test('AWS resource names are reported as free, taken, being deleted, or owned by the deployed network', async () => {
+  test('doctor reports AWS resource names that are already taken before a deployment', async () => {
     expect(await found()).toEqual([{ level: 'ok', text: '3 names are free' }]);
 
     await clients.cloudWatch.send(new PutDashboardCommand({ DashboardName: 'ledgerhold-acme', DashboardBody: '{}' }));
@@ -87,7 +87,7 @@ describeWithEmulator('ministack', 'the names of a network in an account', (pytho
     expect(await found()).toEqual([{ level: 'ok', text: 'acme is deployed already, with its names' }]);
   });
 
-  test('AWS resource names are skipped without an error if the user lacks permission', async () => {
+  test('doctor skips the check for AWS name clashes with a warning if access is denied', async () => {
     await clients.iam.send(new CreateUserCommand({ UserName: 'nobody' }));
     const { AccessKey } = await clients.iam.send(new CreateAccessKeyCommand({ UserName: 'nobody' }));
     const { AccessKeyId: accessKeyId = '', SecretAccessKey: secretAccessKey = '' } = AccessKey ?? {};

@@ -62,7 +62,7 @@ async function runCheck(
   return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
 }
 
-test('doctor passes this network’s vault and keys that a deleted stack left behind', async () => {
+test('doctor allows reusing the vault and keys of the same network’s deleted stack', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   expect(await runCheck(s3, context(RETAINED))).toEqual([
@@ -134,7 +134,7 @@ test('a deleted stack’s secrets can be reused without its vault', async () => 
   expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
 });
 
-test('doctor reports a deleted stack’s vault even if the config reuses only its secrets', async () => {
+test('doctor fails a config that reuses a deleted stack’s secrets but ignores its vault', async () => {
   const s3 = bucket();
   await s3.vaultOf('acme');
   const found = await runCheck(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));

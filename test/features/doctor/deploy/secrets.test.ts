@@ -28,7 +28,7 @@ nodes:
   return findings.map(({ level, text: found }) => `${level} ${found}`);
 }
 
-test('doctor passes secrets that exist, and requests each once', async () => {
+test('doctor confirms that each configured secret exists with one lookup', async () => {
   const asked: string[] = [];
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     asked.push(id);
@@ -38,7 +38,7 @@ test('doctor passes secrets that exist, and requests each once', async () => {
   expect(asked).toEqual([arn('db'), arn('rpc')]);
 });
 
-test('a missing secret, and one that is being deleted, are found with their place in the config', async () => {
+test('doctor names the config key of a secret that is missing or pending deletion', async () => {
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => (id === arn('db') ? 'none' : 'being deleted'));
   expect(found).toEqual([
     `fail nodes[0].components.participant.postgres.url: there is no secret ${arn('db')}`,
@@ -56,7 +56,7 @@ test('doctor refuses a secret in another Region or account without calling AWS',
   ]);
 });
 
-test('secrets are not checked if the user lacks permission', async () => {
+test('doctor only warns if Secrets Manager denies access', async () => {
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
     throw new SecretsUnavailable(id, 'AccessDeniedException');
   });

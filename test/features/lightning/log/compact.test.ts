@@ -25,7 +25,7 @@ const withStatement = (statement: string, { version, statements }: Write): Write
   statements: [statement, ...statements],
 });
 
-test.each([0, 1, 2])('a Lightning replica keeps foreign keys on if its disk fails after %i fsyncs', async (syncs) => {
+test.each([0, 1, 2])('a Lightning replica keeps PRAGMA foreign_keys if log rotation fails after %i fsyncs', async (syncs) => {
   using here = new LogFixture();
   // As every new node begins.
   await here.write([
@@ -52,7 +52,7 @@ test.each([0, 1, 2])('a Lightning replica keeps foreign keys on if its disk fail
   expect(rebuilt(here, 'htlcs')).toEqual({ version: 4, rows: 0 });
 });
 
-test('compacting a Lightning replica’s log leaves out later writes, even after a failed attempt', async () => {
+test('writes that arrive while a Lightning replica compacts its log are applied exactly once', async () => {
   using here = new LogFixture();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) await add(log, write);

@@ -42,7 +42,7 @@ describeWithMount('a full disk on the replica', () => {
     rmSync(parent, { recursive: true });
   });
 
-  test('a database rebuild that runs out of disk space is not reported as a damaged log', async () => {
+  test('a full disk during a Lightning database rebuild is not reported as corruption', async () => {
     using here = new LogFixture();
     await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
     const disk = join(here.root, 'disk');

@@ -17,7 +17,7 @@ function run(...args: string[]): Total {
   return JSON.parse(stdout) as Total;
 }
 
-test('no injected fault makes the Lightning plugin lose an acknowledged write, or bring an old one back', () => {
+test('under fault injection, the Lightning plugin neither loses nor replays a write', () => {
   const { restores, faults, harm } = run('--times', '600');
   expect(harm).toEqual({ lost: 0, replayed: 0, older: 0, different: 0, unstopped: 0, twice: 0 });
   expect(Object.keys(faults)).toHaveLength(18);

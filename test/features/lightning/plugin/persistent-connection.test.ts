@@ -42,7 +42,7 @@ describe('the connection to a replica', () => {
     for (let left = 20; left > 0; left -= 1) await turn();
   };
 
-  test('the connection to the replica is opened by the first write, and reopened automatically when it closes', async () => {
+  test('the Lightning plugin connects to the replica lazily, and reconnects automatically', async () => {
     await turns();
     expect(ends).toHaveLength(0);
     await kept.append(write(1));
@@ -66,7 +66,7 @@ describe('the connection to a replica', () => {
     await expect(kept.append(write(2))).rejects.toThrow('restored elsewhere');
   });
 
-  test('the connection to the replica is replaced after a failure, and not reopened after closing', async () => {
+  test('the Lightning plugin reconnects to the replica after a failed write', async () => {
     await kept.append(write(1));
     target.isAway = true;
     await expect(kept.append(write(2))).rejects.toMatchObject({ name: 'TargetAway' });

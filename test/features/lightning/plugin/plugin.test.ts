@@ -51,7 +51,7 @@ describe('the Lightning plugin', () => {
     expect(target.writes[2]?.statements[0]).toBe(INVOICE);
   });
 
-  test('the Lightning plugin keeps waiting if its worker is killed, in any state of the node', async () => {
+  test('the Lightning plugin restarts a killed worker, during and after node startup', async () => {
     const kill = async () => {
       const before = workers.length;
       workers.at(-1)?.kill();
@@ -88,7 +88,7 @@ describe('the Lightning plugin', () => {
     expect(node.strays).toBe(0);
   });
 
-  test('the plugin blocks writes while the replica is unreachable, and says so in lightningd’s log', async () => {
+  test('the Lightning plugin blocks writes while the replica is unreachable', async () => {
     await node.start();
     await node.change(SCHEMA);
     target.isAway = true;
@@ -124,7 +124,7 @@ describe('the Lightning plugin', () => {
     ['after `shutdown`', true, [{ version: 1, isStopped: true }]],
     ['without `shutdown`', false, []],
   ])(
-    'the plugin reports a clean stop only if lightningd announced it: the connection closes %s',
+    'the Lightning plugin tells a clean stop from a crash when lightningd disconnects %s',
     async (_when, isAnnounced, reports) => {
       const plugin = startPlugin();
       node = new ModelNode({ file: ':memory:', startPlugin: () => plugin });
@@ -147,7 +147,7 @@ describe('the Lightning plugin', () => {
     expect(node.version).toBe(1);
   });
 
-  test('the plugin stops a Lightning node that lacks only the newest write, and keeps that write', async () => {
+  test('the Lightning plugin stops a node whose database is one write behind the replica', async () => {
     await node.start();
     await node.change(SCHEMA);
     await node.change([INVOICE], true);

@@ -19,7 +19,7 @@ const isGone = (pid: number) => async (): Promise<true | undefined> => {
 };
 
 describe('the plugin, its worker and a replica', () => {
-  test('the plugin keeps working when its worker is killed, and when the replica comes back', async () => {
+  test('the Lightning plugin recovers from a killed worker and from a replica outage', async () => {
     await using guarded = await GuardedNode.create();
     const { node } = guarded;
     await node.start();
@@ -56,7 +56,7 @@ describe('the plugin, its worker and a replica', () => {
     await pollUntilDefined(isGone(worker), 'the end of the worker');
   });
 
-  test('the plugin survives every catchable signal, since lightningd would continue without it', async () => {
+  test('the Lightning plugin ignores SIGTERM, SIGINT and SIGHUP', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
@@ -66,7 +66,7 @@ describe('the plugin, its worker and a replica', () => {
     expect([node.version, node.isRunning]).toEqual([4, true]);
   });
 
-  test('no write is lost when the plugin, its worker or the replica is killed at any moment', async () => {
+  test('no write is lost if the Lightning plugin, its worker or the replica is killed', async () => {
     await using guarded = await GuardedNode.create();
     const { node } = await started(guarded);
     const random = createSeededRandom(1);

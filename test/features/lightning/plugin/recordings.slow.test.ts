@@ -7,7 +7,7 @@ import { describeWithLightningRecordings, readRecordedSessions } from '../../../
 
 describeWithLightningRecordings('the plugin, with what a real lightningd sent', () => {
   test.each(['a', 'b', 'c-A', 'd-B'])(
-    '%s: the Lightning plugin answers each recorded request once, and stores each write',
+    '%s: the Lightning plugin answers every request recorded from a real lightningd',
     async (name) => {
       const target = new MemoryTarget();
       if (name === 'b') target.writes.push({ version: 42, statements: [''] });

@@ -80,7 +80,7 @@ describe('a node that may run without its replica', () => {
     expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
-  test('a Lightning node keeps buffering after a worker crash, but needs its replica after a restart', async () => {
+  test('a restarted Lightning node waits for its replica instead of buffering writes locally', async () => {
     await replica.stop();
     await node.change([INVOICE]);
     worker.kill();

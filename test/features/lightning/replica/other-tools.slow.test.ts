@@ -38,7 +38,7 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 describe('where other tools lose a node’s state', () => {
-  test('for comparison, Core Lightning’s backup plugin rewinds and drops a write that a peer may have seen', async () => {
+  test('the Lightning replica refuses to overwrite a write that a peer may have seen', async () => {
     await using replica = await ReplicaFixture.start();
     const before = await replica.connect();
     for (const write of toyWrites(5)) await before.append(write);
@@ -51,7 +51,7 @@ describe('where other tools lose a node’s state', () => {
     expect(channelsIn(file).slice(-3)).toEqual(["it's; -- state\n4", "it's; -- state\n5", 'next']);
   });
 
-  test('for comparison, Core Lightning’s backup plugin and Litestream lose the last writes in a crash', async () => {
+  test('a Lightning replica killed with SIGKILL loses no acknowledged write', async () => {
     const key = generatePrivateKey();
     const own = generatePrivateKey();
     const options = { folder: join(scratch, 'killed'), key: own, pin: computePublicKeyPin(key) };
@@ -76,7 +76,7 @@ describe('where other tools lose a node’s state', () => {
     await kill(child);
   });
 
-  test('for comparison, Core Lightning’s backup plugin makes the node wait for a compaction', async () => {
+  test('the Lightning replica accepts writes while it compacts its log', async () => {
     await using replica = await ReplicaFixture.start({ compactAt: 20_000 });
     const alice = await replica.connect();
     const writes = toyWrites(600);
@@ -91,7 +91,7 @@ describe('where other tools lose a node’s state', () => {
   });
 
   (RECORDINGS === undefined ? test.skip : test)(
-    'for comparison, Core Lightning’s backup plugin is out of date after a clean stop (LEDGERHOLD_FIXTURES)',
+    'the replica is up to date after a real lightningd stops cleanly (LEDGERHOLD_FIXTURES)',
     async () => {
       await using replica = await ReplicaFixture.start();
       const alice = await replica.connect();

@@ -26,7 +26,7 @@ function writeDatabase(folder: string, nodeId: string, version: number): string 
 
 describe('a replica’s copy belongs to one node_id', () => {
   test.each(['a change', 'a snapshot'])(
-    'a replica learns the node_id from %s, and remembers it after a restart',
+    'a Lightning replica reads the node_id from %s, and keeps it across a restart',
     async (source) => {
       await using replica = await ReplicaFixture.start();
       const first = await replica.connect();
@@ -46,7 +46,7 @@ describe('a replica’s copy belongs to one node_id', () => {
     },
   );
 
-  test('a Lightning node cannot take over another node’s replica, even by claiming to be a later restore', async () => {
+  test('a Lightning node cannot take over another node’s replica, even with a higher fencing token', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await first.append(createFirstWrite(FIRST_ID));

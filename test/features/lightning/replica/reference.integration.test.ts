@@ -27,7 +27,7 @@ function statesIn(bytes: Buffer, folder: string): unknown[] {
 }
 
 describe('a node with the reference plugin', () => {
-  test('a node using Core Lightning’s backup plugin is replicated, and after a crash is restored instead of rewound', async () => {
+  test('the replica accepts writes from Core Lightning’s backup plugin, but refuses to rewind', async () => {
     await using here = await withReference();
     const first = new ReferencePlugin(here.port);
     expect(await first.metadata()).toEqual([0, 0]);
@@ -46,7 +46,7 @@ describe('a node with the reference plugin', () => {
     await third.end();
   });
 
-  test('a node with Core Lightning’s backup plugin keeps running during compaction, and can start from a snapshot', async () => {
+  test('the replica accepts compaction and snapshot requests from Core Lightning’s backup plugin', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     for (const write of toyWrites(3)) await plugin.change(write);
@@ -79,7 +79,7 @@ describe('a node with the reference plugin', () => {
     await Promise.all([plugin.end(), again.end()]);
   });
 
-  test('Core Lightning’s backup plugin is disconnected while another node is live, and permanently after a restore', async () => {
+  test('the replica fences off a duplicate or replaced node using Core Lightning’s backup plugin', async () => {
     await using here = await withReference();
     const plugin = new ReferencePlugin(here.port);
     await plugin.change(toyWrites(1)[0] ?? addsChannel(1));
@@ -90,7 +90,7 @@ describe('a node with the reference plugin', () => {
     await plugin.end();
   });
 
-  test('Core Lightning’s backup plugin cannot restore while ours may have left writes buffered on the node', async () => {
+  test('a restore via Core Lightning’s backup plugin is refused if writes may still be buffered', async () => {
     await using here = await withReference();
     const before = await here.replica.connect();
     for (const write of toyWrites(3)) await before.append(write);

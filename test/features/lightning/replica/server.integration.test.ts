@@ -17,7 +17,7 @@ const write = (version: number, text = 'a; -- \n ü'): Write => ({
 });
 
 describe('a Lightning replica', () => {
-  test('the replica keeps each node’s writes across a restart', async () => {
+  test('the Lightning replica keeps each node’s writes across a restart', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     const bob = await replica.connect({ node: 'bob' });
@@ -32,7 +32,7 @@ describe('a Lightning replica', () => {
     expect(await (await replica.connect({ node: 'bob' })).newest()).toBe(1);
   });
 
-  test('the replica accepts a repeated write, and refuses older ones and gaps', async () => {
+  test('the Lightning replica accepts a resend of the last write, but no out-of-order write', async () => {
     await using replica = await ReplicaFixture.start();
     const alice = await replica.connect();
     await expect(alice.append(write(5))).rejects.toThrow(/without the plugin: it sends version 5, and nothing/);
@@ -51,7 +51,7 @@ describe('a Lightning replica', () => {
     await expect(replica.connect({ pin: '00' })).rejects.toMatchObject({ name: 'OtherReplica' });
   });
 
-  test('the replica refuses a second node with the same name while the first is connected', async () => {
+  test('the Lightning replica refuses a second connection under the same node name', async () => {
     await using replica = await ReplicaFixture.start();
     const first = await replica.connect();
     await expect(replica.connect()).rejects.toThrow(/another node is connected as alice/);
@@ -95,7 +95,7 @@ describe('a Lightning replica', () => {
     await (await replica.connect({ node: 'bob' })).append(write(1));
   });
 
-  test('the replica refuses a restore by an older client, which would ignore locally buffered writes', async () => {
+  test('the Lightning replica refuses a restore by a client too old to support write buffers', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = WriteJournal.open(folder, 4096);
     const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {

@@ -5,7 +5,7 @@ import { toyWrites } from '../log/toy-writes.ts';
 const WORKER = pathToFileURL('/nowhere/worker.js');
 jest.unstable_mockModule('../../../../src/features/lightning/log/worker.ts', () => ({ WORKER }));
 
-test('a replica whose program was updated on disk keeps accepting writes, and says that it must be restarted', async () => {
+test('a Lightning replica keeps accepting writes after an in-place software upgrade', async () => {
   const { ReplicaFixture } = await import('./fixture.ts');
   await using replica = await ReplicaFixture.start();
   const alice = await replica.connect();

@@ -100,7 +100,7 @@ describe('a database uploaded to a replica', () => {
     },
   );
 
-  test('the Lightning replica refuses an old SQLite file with a newer journal, whatever its version', async () => {
+  test('the Lightning replica refuses an uploaded database with the same version but other rows', async () => {
     const count = NEWEST - 1;
     await using here = await withWrites(count);
     const file = mixed(NEWEST - 1);
@@ -116,7 +116,7 @@ describe('a database uploaded to a replica', () => {
     expect(database.prepare('SELECT count(*) AS count FROM htlcs').get()).toEqual({ count: 1 });
   });
 
-  test('the replica accepts an uploaded database that is newer because lightningd ran without the plugin', async () => {
+  test('the Lightning replica accepts an uploaded database that is newer than its own', async () => {
     await using here = await withWrites(NEWEST - 1);
     expect(await upload(here.alice, fileOf(NEWEST))).toBe(NEWEST);
     expect(await here.alice.newest()).toBe(NEWEST);

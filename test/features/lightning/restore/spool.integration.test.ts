@@ -68,7 +68,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 3 });
   });
 
-  test('a Lightning restore accepts a buffer file with all writes the replica lacks, but no shorter one', async () => {
+  test('a Lightning restore is refused if the node’s write buffer lacks the newest write', async () => {
     await (await replica.connect({ lease: 0 })).report({ version: STORED + 2 });
     spool(STORED + 1);
     bringSpool();
@@ -87,7 +87,7 @@ describe('a restore of a node that was allowed to run without its replica', () =
     expect(await restore()).toMatchObject({ kind: 'restored', version: STORED });
   });
 
-  test('a Lightning restore refuses a buffer file that is damaged or does not continue the replica', async () => {
+  test('a Lightning restore is refused if the node’s write buffer is corrupt or leaves a gap', async () => {
     spool(STORED + 2);
     bringSpool();
     const copy = getSpoolFolder(dirname(to()), 'alice');

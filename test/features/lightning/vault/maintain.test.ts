@@ -160,7 +160,7 @@ describe('the entries in a vault', () => {
     expect(shipped.warnings).toHaveLength(2);
   });
 
-  test('Lightning backup files are not repaired from a rolled-back replica, or by another replica', async () => {
+  test('a rolled-back or different Lightning replica cannot resume uploads to the vault', async () => {
     using shipped = new Shipped();
     using older = new Shipped();
     await shipped.write(1, 5);

@@ -77,7 +77,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
-  test('a node that writes straight to a vault may not buffer changes locally, since a restore would miss them', async () => {
+  test('a Lightning node that replicates straight to a vault may not buffer writes locally', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
       name: 'WriteRefused',
@@ -162,7 +162,7 @@ describe('a vault that the node writes to synchronously', () => {
     await expect(machines.start('new')).rejects.toMatchObject({ remedy: expect.stringContaining('--identity') });
   });
 
-  test('Lightning writes are refused if the vault is suddenly empty, until the operator starts over', async () => {
+  test('Lightning writes are refused if a previously used vault is suddenly empty', async () => {
     const first = await machines.start('old');
     for (const write of toyWrites(3)) await first.append(write);
     await machines.stop('old');

@@ -86,7 +86,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     expect(Buffer.concat(ours).equals(await readFile(file))).toBe(true);
   });
 
-  test('a geth chain passes its restore test: a new geth reaches the same head and state root, and is cleaned up', async () => {
+  test('a restore test of a geth chain reaches the original head and state root', async () => {
     const dir = join(folder.path, 'drills');
     await mkdir(dir);
     const result = await drillOf(chain, binary, [], dir);

@@ -67,7 +67,7 @@ test('a damaged later manifest also blocks restoring an earlier chain backup', a
   await expect(read(vault, 5)).rejects.toThrow(HistoryDamaged);
 });
 
-test('a manifest from a newer release is refused, and makes earlier backups unverified but not damaged', async () => {
+test('a chain manifest in a newer format makes earlier backups unverified, not damaged', async () => {
   const vault = original.copy();
   vault.overwrite(getChainManifestKey(node, 12), toCanonicalBytes({ format: 'ledgerhold/chain-manifest/2' }));
   await expect(read(vault)).rejects.toThrow(UnknownFormat);

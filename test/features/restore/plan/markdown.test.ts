@@ -16,7 +16,7 @@ test.each([
   expect(joinRunbookLines([formatTableRow('app', name)])).toBe(`| app | ${cell} |\n`);
 });
 
-test('a name cannot end a Markdown code block in a runbook, and the command keeps its characters', () => {
+test('backticks in a command cannot break out of a runbook’s Markdown code block', () => {
   const lines = [...formatCodeBlock('DROP "a\n```\n<b>*\u001b";', 'sql'), '<b>'];
   expect(joinRunbookLines(lines)).toBe('\n````sql\nDROP "a\n```\n<b>*\\u001b";\n````\n\n\\<b>\n');
 });

@@ -45,7 +45,7 @@ test.each([
     `an address that is a secret: ${SECRET}:lost-AbCdEf`,
   ],
 ])(
-  'after a dump was restored to %s, Fargate refuses to back up the old database until the restore is undone',
+  'after a dump is restored to %s, Fargate refuses to back up the replaced database',
   async (_, url, captured) => {
     await using network = await deployNetwork(inFargate(url));
     const { vault, keys, now } = network;
@@ -84,7 +84,7 @@ test.each([
   },
 );
 
-test('after a failover, backups refuse the old primary in any spelling, until a failover back to it', async () => {
+test('after a failover, backups of the old primary are refused until failback', async () => {
   await using network = await deployNetwork(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
   const { ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {

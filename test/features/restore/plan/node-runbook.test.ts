@@ -108,7 +108,7 @@ test('a runbook puts warnings about forking the network first', () => {
   expect(warning).toContain('--lost bank');
 });
 
-test('without a restore test or a second approver, the runbook says what is unknown and asks for no approval', () => {
+test('a restore runbook omits the approval step if no approval is required', () => {
   const lines = formatNodeRunbook({ planned, undo: undefined });
   expect(titles(lines)).not.toContain('## 3. Let somebody approve it');
   expect(lines.join('\n')).toContain('No restore test has passed yet');

@@ -78,7 +78,7 @@ describe('planRestore', () => {
     expect(await readFile(join(cwd, 'restore-bank-2.md'), 'utf8')).toContain('restore-bank-2.json --fenced --undo');
   });
 
-  test('planRestore writes restore plans for a network and its nodes, and never into an existing folder', async () => {
+  test('planRestore writes a network’s restore plans and runbook into a new folder', async () => {
     const request = { lost: ['bank'], out: 'plans' };
     expect(await plan(await loadContext(), request)).toMatchObject({
       kind: 'network',
@@ -110,7 +110,7 @@ describe('planRestore', () => {
     [{ lost: ['bank'], set: '1' }, '--set does not go with --lost'],
     [{ at: 'latest', to: NOW }, '--to does not go with --at'],
     [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a backup of shop, not of bank'],
-  ])('planRestore refuses %j', async (request, message) => {
+  ])('planRestore rejects the invalid options %j', async (request, message) => {
     await expect(plan(await loadContext(), request)).rejects.toThrow(message);
   });
 });
@@ -131,7 +131,7 @@ describe('checkRestore', () => {
     assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
   });
 
-  test('restore check does not pass a failover whose new address is missing from the config', async () => {
+  test('`restore check` is inconclusive after a failover if the config lacks the new primary', async () => {
     const to = 'postgres://standby.invalid:5432/app';
     const failover: FailoverPlan = {
       format: 'ledgerhold/failover-plan/1',
