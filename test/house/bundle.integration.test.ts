@@ -62,7 +62,7 @@ describe('the CLI’s bundle', () => {
   });
 
   // The time itself is measured by `npm run bench -- help`; a test of milliseconds would fail on a busy machine.
-  test('the CLI bundle loads few modules before it knows the command', () => {
+  test('the CLI bundle loads less than 200 kB of code at startup', () => {
     const entry = Object.keys(outputs).find((path) => path.endsWith('/ledgerhold.js')) ?? '';
     const loaded = new Set([entry]);
     for (const path of loaded) {

@@ -12,7 +12,7 @@ describe('the repository', () => {
     expect(json('package.json')['license']).toBe('Apache-2.0');
   });
 
-  test('package-lock.json pins packages by digest without a registry host, other platforms’ by version', () => {
+  test('package-lock.json has no registry URLs, and a checksum for each required package', () => {
     const odd = Object.entries(locked()).filter(
       ([path, { resolved, integrity, inBundle, optional }]) =>
         path !== '' && (resolved !== undefined || (integrity ?? inBundle ?? optional) === undefined),

@@ -108,7 +108,7 @@ describe('lint', () => {
     expect(listProblems(file)).toEqual(expected);
   });
 
-  test.each(Object.entries(SAMPLES))('the import lint reports exactly the marked lines of %s', (file, sample) => {
+  test.each(Object.entries(SAMPLES))('the linter reports exactly the forbidden imports in the fixture %s', (file, sample) => {
     const expected = sample.flatMap(([, rule], index) => (rule === undefined ? [] : [{ line: index + 1, rule }]));
     expect(listProblems(file)).toEqual(expected);
   });

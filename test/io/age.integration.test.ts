@@ -44,7 +44,7 @@ describe('age encryption', () => {
     }
   });
 
-  test('encrypted chunks stay valid after later ones are read', async () => {
+  test('age encryption does not overwrite buffers that it has already emitted', async () => {
     const plain = createSampleBytes(3_333_333);
     const kept = await Array.fromAsync(createAgeEncryption([key.recipient]).filter({})(splitIntoChunks(plain, KIB64)));
     expect((await decrypt(Buffer.concat(kept))).equals(plain)).toBe(true);
@@ -99,7 +99,7 @@ describe('age encryption', () => {
   test.each([
     ['a secret given as recipient', () => createAgeEncryption([key.identity])],
     ['a misspelt identity', () => createAgeDecryption(`${key.identity.slice(0, -1)}!`)],
-  ])('%s appears nowhere in an age error', (_, call) => {
+  ])('age encryption errors do not leak %s', (_, call) => {
     const error = catchError(call);
     expect(error).toBeInstanceOf(Error);
     expect(dumpError(error)).not.toContain(key.identity.slice(20, 40));
@@ -160,7 +160,7 @@ describe('a damaged age file', () => {
     ['repeated', (header, [a, b, c]) => [header, a!, a!, b!, c!]],
     ['missing in the middle', (header, [a, , c]) => [header, a!, c!]],
     ['added behind the last', (header, [a, b, c]) => [header, a!, b!, c!, c!]],
-  ])('an age chunk that is %s is detected', async (_, shuffle) => {
+  ])('age decryption fails if a ciphertext chunk is %s', async (_, shuffle) => {
     const sealed = await encrypt(createSampleBytes(2 * KIB64 + 50));
     const payload = sealed.length - 2 * (KIB64 + 16) - 66;
     const ends = [payload, payload + KIB64 + 16, payload + 2 * (KIB64 + 16), sealed.length];
@@ -169,7 +169,7 @@ describe('a damaged age file', () => {
     await expect(decrypt(shuffled)).rejects.toThrow(AgeDamaged);
   });
 
-  test('an age header without an end is refused without reading the whole file', async () => {
+  test('age decryption fails early on an unterminated header', async () => {
     let pieces = 0;
     async function* endless() {
       for (;;) {

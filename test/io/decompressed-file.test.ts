@@ -103,7 +103,7 @@ describe('reading a compressed file', () => {
   test.each([
     ['is not there', () => join(dir, 'none')],
     ['is a folder', () => dir],
-  ])('a file that %s is reported by its name', async (_what, name) => {
+  ])('decompressing a path that %s fails with the path in the error', async (_what, name) => {
     await expect(openDecompressed(name())).rejects.toThrow(FileUnreadable);
     await expect(openDecompressed(name())).rejects.toThrow(name());
   });

@@ -39,7 +39,7 @@ describe('a hashed stream', () => {
     await Promise.all([expectDigestAndSameBytes(LARGE), expectDigestAndSameBytes(LARGE)]);
   });
 
-  test('hashing fails if its thread ends, and the next stream gets a new thread', async () => {
+  test('a crashed SHA-256 worker thread fails its stream, but not later ones', async () => {
     jest.spyOn(Worker.prototype, 'postMessage').mockImplementationOnce(function (this: Worker) {
       void this.terminate();
     });

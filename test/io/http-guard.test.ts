@@ -38,7 +38,7 @@ describe('parseAllowedUrl', () => {
     'https://NAMED.example/',
     'http://10.0.0.5:8545/',
     'https://listed.example:8443/a',
-  ])('the URL guard allows %s', (url) => {
+  ])('the outbound allow list accepts %s', (url) => {
     expect(parseAllowedUrl(url, outbound).href).toBe(new URL(url).href);
   });
 
@@ -61,15 +61,15 @@ describe('parseAllowedUrl', () => {
     ['full-width letters', 'https://ｎamed.example/'],
     ['a trailing dot', 'https://named.example./'],
     ['nothing', ''],
-  ])('the URL guard refuses %s', (_, url) => {
+  ])('the outbound allow list refuses a URL with %s', (_, url) => {
     expect(() => parseAllowedUrl(url, outbound)).toThrow(OriginNotAllowed);
   });
 
-  test('the URL guard never prints a URL’s password', () => {
+  test('the error for a refused outbound URL hides its password', () => {
     expect(() => parseAllowedUrl('https://user:hunter2@named.example/', outbound)).toThrow(/^(?!.*hunter2)/s);
   });
 
-  test('no spelling of an IPv4 address is allowed unless that exact origin is listed', () => {
+  test('an IPv4 address that is not allow-listed is refused in every notation', () => {
     fc.assert(
       fc.property(literal4, fc.constantFrom('http', 'https'), (host, scheme) => {
         expect(() => parseAllowedUrl(`${scheme}://${host}/`, outbound)).toThrow(OriginNotAllowed);
@@ -77,7 +77,7 @@ describe('parseAllowedUrl', () => {
     );
   });
 
-  test('a private or loopback address is allowed only in plain form, and if its origin is listed', () => {
+  test('an allow-listed private IP address is accepted only in canonical notation', () => {
     const names = fc.oneof(
       fc.tuple(fc.constantFrom('10', '127'), byte, byte, byte).map((parts) => parts.join('.')),
       fc.constantFrom('192.168.1.1', '172.31.0.9', '[::1]', '[fd12::1]', '[::ffff:7f00:1]'),
@@ -145,7 +145,7 @@ describe('createGuardedLookup', () => {
       createGuardedLookup(opened, resolved)('host.example', { all: true }, done);
     });
 
-  test('the guarded DNS lookup returns all addresses of a name if each is allowed', async () => {
+  test('an HTTP call’s DNS lookup returns all addresses of a public host', async () => {
     await expect(lookup(false, '8.8.8.8', '2606:4700::1111')).resolves.toHaveLength(2);
   });
 

@@ -93,7 +93,7 @@ describe('an HTTP call to an allowed host', () => {
     expect(await failure(server.origin, { maxBytes: 999 })).toMatchObject({ name: 'BodyTooLarge' });
   });
 
-  test('an HTTP call streams a long body in chunks, and overwrites each after use', async () => {
+  test('an HTTP call zeroes each chunk of a streamed response after use', async () => {
     await using server = await serve((_, response) => response.end(Buffer.alloc(300_000, 'a')));
     const pieces: Uint8Array[] = [];
     let size = 0;
@@ -111,7 +111,7 @@ describe('an HTTP call to an allowed host', () => {
     expect(pieces.flatMap((piece) => [...piece]).some((byte) => byte !== 0)).toBe(false);
   });
 
-  test('an HTTP call streams only a 200 response, and fails if the consumer does', async () => {
+  test('a streaming HTTP call fails if its body handler throws', async () => {
     await using server = await serve((request, response) =>
       response.writeHead(request.url === '/' ? 200 : 429).end('busy'),
     );

@@ -21,7 +21,7 @@ const counting = (count: number) =>
    fs.writeSync(1, lines);`;
 
 describe('a large pipe', () => {
-  test('a pipe with an enlarged buffer passes every byte in order to a slow reader', async () => {
+  test('a child process’s output reaches a slow reader complete and in order', async () => {
     const { pipe, ended } = await writer(counting(400_000));
     let text = '';
     let pieces = 0;
@@ -35,12 +35,12 @@ describe('a large pipe', () => {
     expect(await ended).toEqual([0, null]);
   });
 
-  test('a pipe with an enlarged buffer ends even if nothing is written', async () => {
+  test('a child process’s output pipe reaches EOF even if nothing is written', async () => {
     const { pipe } = await writer('');
     for await (const piece of pipe.chunks) expect(piece).toBeUndefined();
   });
 
-  test('closing the pipe early notifies the writer', async () => {
+  test('a child process fails if its output pipe is closed early', async () => {
     const { pipe, ended } = await writer(counting(50_000_000));
     for await (const piece of pipe.chunks) {
       expect(piece.length).toBeGreaterThan(0);

@@ -168,7 +168,7 @@ describe('unsafe auth', () => {
     'http://[::1]/',
     'http://wallet.localhost:80/',
     'http://validator:5003',
-  ])('the `unsafe` auth mode is allowed for %s', (url) => {
+  ])('Splice’s `unsafe` auth mode is allowed for the local URL %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
   });
 
@@ -178,11 +178,11 @@ describe('unsafe auth', () => {
     'http://localhost.example',
     'http://127.example',
     'http://167772165',
-  ])('the `unsafe` auth mode is refused for %s', (url) => {
+  ])('Splice’s `unsafe` auth mode is refused for the remote URL %s', (url) => {
     expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
   });
 
-  test('the `unsafe` auth mode gives a warning, and OAuth client credentials do not', () => {
+  test('using Splice’s `unsafe` auth mode instead of OAuth gives a warning', () => {
     expect(getUnsafeAuthWarning({ unsafe })).toMatch(/anybody can make/);
     expect(getUnsafeAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
   });

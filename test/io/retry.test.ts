@@ -17,7 +17,7 @@ async function listEvents(succeedsAt: number, isRetryable = true): Promise<strin
   return [...events, result];
 }
 
-test('failing work is retried after each delay, and then fails with its last error', async () => {
+test('the retry helper backs off between attempts, and throws the last error', async () => {
   expect(await listEvents(1)).toEqual(['success 1']);
   expect(await listEvents(3)).toEqual(['pause 1', 'last', 'pause 4', 'success 3']);
   expect(await listEvents(4)).toEqual(['pause 1', 'last', 'pause 4', 'failure 3']);

@@ -202,7 +202,7 @@ describe('a restore of snapshots', () => {
   });
 
   test.each(['failed', 'inaccessible-encryption-credentials', 'a status of next year'])(
-    'a snapshot restore fails with a named error when the new instance is %s',
+    'a snapshot restore fails if the new RDS instance has the status %s',
     async (status) => {
       rds.status.of = () => status;
       await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({

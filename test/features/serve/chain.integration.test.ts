@@ -103,7 +103,7 @@ describe('serving a chain', () => {
     expect(fixture.pings).toHaveLength(3);
   });
 
-  test('serve repeats a chain’s backup at once while it hits the block limit, and then waits for the schedule', async () => {
+  test('serve runs a chain’s backups back to back until they catch up with the chain', async () => {
     const fixture = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     fixture.long.runs = 3;
     served(fixture);

@@ -30,7 +30,7 @@ test('after a signing key rotation, the off-site vault verifies with the new key
   expect(await verifyWith(generateKeys().publicKey)).toBe('violated');
 });
 
-test('an unreadable vault pages the operator even if a failed run has already warned', async () => {
+test('an unreadable vault raises its own alarm in addition to the failed-backup alarm', async () => {
   const sent: Notification[] = [];
   const channels = [{ name: 'test', send: async (each: Notification) => void sent.push(each) }];
   const alarms = createAlarmBoard({ network: 'net', clock: { now: () => SEALED_AT }, channels, warn: () => {} });

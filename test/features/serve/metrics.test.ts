@@ -106,7 +106,7 @@ test('in the metrics, backups are counted and timed, except those stopped by a s
   );
 });
 
-test('a failed run does not clear the alarm about a vault that is still unreadable', async () => {
+test('a failed backup does not clear the alarm for an unreadable vault', async () => {
   const { scrape, assess, monitor, alarms } = createService();
   const assessment = toTestAssessment([{ id: 'restorable', subject: 'a', alarm: 'CHECK_FAILED' }]);
   assess.mockResolvedValue({

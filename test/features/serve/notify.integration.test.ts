@@ -265,7 +265,7 @@ describe('alarm notifications', () => {
     expect(warnings.filter((line) => line === refused)).toHaveLength(1);
   });
 
-  test('serve skips a notification if only that one keeps failing, and drops none while all fail', async () => {
+  test('serve drops a notification that keeps failing, but not during a receiver outage', async () => {
     const { alarms, sent, state, warnings, time } = board();
     await alarms.raise('RUN_FAILED', 'poison', '1', { what: 'odd' }, signal);
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -284,7 +284,7 @@ describe('alarm notifications', () => {
     );
   });
 
-  test('serve notifies of a lasting fault once across restarts, and then of its end', async () => {
+  test('serve does not repeat the notification of an ongoing fault after a restart', async () => {
     const file = createJsonStore<KnownAlarms>(join(dir, 'known', 'alarms.json'));
     const started = async () => board(undefined, { before: (await file.read()) ?? {}, file });
     for (const sent of [['a RUN_FAILED raised down'], []]) {
@@ -321,7 +321,7 @@ describe('alarm notifications', () => {
 });
 
 describe('the free space check', () => {
-  test('the free space check requires 20 percent more than the last backup took, and nothing before the first', async () => {
+  test('a backup requires free disk space of 1.2 times the previous backup’s size', async () => {
     await assertSpaceForNextSet(dir, undefined, async () => 0);
     await assertSpaceForNextSet(dir, 100, async () => 120);
     await expect(assertSpaceForNextSet(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);

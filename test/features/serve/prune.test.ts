@@ -38,7 +38,7 @@ test('a dry run of prune changes nothing, and lists what the real run then remov
   ]);
 });
 
-test('a damaged backup fails prune and serve --once, and an intact one is kept instead', async () => {
+test('prune and serve --once report an error if a backup is missing a file', async () => {
   const ctx = await loadWithThreeBackups();
   const artifact = (await listKeys('sets/toy-1/runs/2026')).find((key) => !key.includes('/receipts/'));
   await rm(folder.resolve(`vault/${artifact}`));
@@ -74,7 +74,7 @@ test('prune leaves another network’s vault alone', async () => {
   expect(await listKeys()).toEqual(before);
 });
 
-test('prune keeps the newest backup that was verified by reading, and does not count a damaged one', async () => {
+test('prune keeps the newest verified backup even if it is past retention', async () => {
   const ctx = await loadWithThreeBackups();
   const results = [
     { kind: 'read', seq: 1, files: [] },
@@ -123,7 +123,7 @@ test('the second vault has its own retention, and its remaining backups can be r
   expect(await listExpired('second')).toEqual([true, false, false]);
 });
 
-test('the backups of a node that has left the config are pruned by name, down to the newest', async () => {
+test('prune keeps only the newest backup of a named node that is no longer configured', async () => {
   const ctx = await loadWithThreeBackups([SET_NODE.replace('toy-1', 'renamed')]);
   expect((await pruneBackups(ctx, { node: 'toy-1' })).nodes).toMatchObject([{ expired: ['toy-1/1', 'toy-1/2'] }]);
   await expect(pruneBackups(ctx, { node: 'typo' })).rejects.toThrow('the config has no node typo');

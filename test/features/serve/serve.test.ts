@@ -161,7 +161,7 @@ describe('the serve scheduler', () => {
     expect(listNotices()).toEqual(['11-21T06:41 REPLICATION_UNSAFE raised', '11-21T07:01 REPLICATION_UNSAFE cleared']);
   });
 
-  test('serve catches up the newest missed backup, and prunes and copies off-site after every backup', async () => {
+  test('serve runs the latest missed backup at startup, and then follows the schedule', async () => {
     const { time, ports, done } = server('2026-11-21T06:30Z');
     start([node('a')], ports);
     await time.pass('2026-11-21T08:01Z');
@@ -177,7 +177,7 @@ describe('the serve scheduler', () => {
     ]);
   });
 
-  test('after a restart, serve does not repeat a finished backup but completes the steps after it', async () => {
+  test('after a restart, serve applies retention without repeating a finished backup', async () => {
     const { time, ports, done, runs } = server('2026-11-21T06:30Z', {
       isSealed: async (_, slot) => slot < '2026-11-21T08',
     });
@@ -187,7 +187,7 @@ describe('the serve scheduler', () => {
     expect(done[0]).toBe('11-21T06:30 a retained');
   });
 
-  test('serve retries a failed backup with backoff until the next is due, and notifies once of failure and recovery', async () => {
+  test('serve retries a failed backup with backoff until the next one is due', async () => {
     let failing = true;
     const backup = async (): Promise<RunResult> => {
       if (failing) throw new TypeError('the database is down');
@@ -302,7 +302,7 @@ describe('the serve scheduler', () => {
     ).toEqual([`${day.slice(5)}T04:00`, `${day.slice(5)}T08:00`]);
   });
 
-  test('serve rechecks the current scheduled time when the clock goes back', async () => {
+  test('serve reruns a due backup that is still missing when the clock is set back', async () => {
     const { time, ports, runs } = server('2026-11-21T07:30Z', { isSealed: async () => false });
     start([node('a')], ports);
     await time.pass('2026-11-21T07:40Z');
@@ -411,7 +411,7 @@ describe('serve --once', () => {
     expect(listNotices()).toEqual(['11-21T06:30 RUN_FAILED raised']);
   });
 
-  test('serve --once copies to the second vault once for thirty nodes, and reports a failure for each', async () => {
+  test('serve --once reports one failed off-site copy as a failure of every node', async () => {
     let calls = 0;
     const copy = () => Promise.reject(new Error(`copy ${++calls}`));
     const { ports, done } = server('2026-11-21T06:30Z', { copy });
@@ -486,7 +486,7 @@ describe('serve --once', () => {
     expect(await ended).toEqual(new TypeError('a bug'));
   });
 
-  test('serve uploads to consortium members at startup, after backups and hourly, never delaying one', async () => {
+  test('serve uploads to consortium members at startup, after each backup, and hourly', async () => {
     const delivered: string[] = [];
     const deliver = async (signal: AbortSignal) => {
       delivered.push(time.now().toISOString().slice(11, 16));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { countStop, StoppedTooOften } from '../../../src/features/serve/stop-limit.ts';
 
-test('one scheduled backup stops a node at most twice, and the next backup may stop it again', async () => {
+test('a node is stopped at most twice per scheduled backup, retries included', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-stops-'));
   const stop = (slot: string, node = 'bank') => countStop(join(folder, 'stops'), node, 'writers', slot);
   await stop('first');

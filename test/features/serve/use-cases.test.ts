@@ -18,7 +18,7 @@ test('a due backup that already exists is not run again', async () => {
   assertMatchesSchema(ServeJson, toServeJson(result));
 });
 
-test('serve returns a failed run as a result, and raises an alarm', async () => {
+test('serve --once raises an alarm for a failed backup instead of throwing', async () => {
   const events: ProgressEvent[] = [];
   const chain = CHAIN_NODE_CONFIG.replace('"http://127.0.0.1:1"', '{ file: ./missing }');
   const result = await serveOnce(await folder.load([chain], { events }));
@@ -27,7 +27,7 @@ test('serve returns a failed run as a result, and raises an alarm', async () => 
   assertMatchesSchema(ServeJson, toServeJson(result, result.errors[0]));
 });
 
-test('serve reports its schedule, and rejects with the abort reason when it is stopped', async () => {
+test('serve logs each node’s last and next scheduled backup time at startup', async () => {
   const events: ProgressEvent[] = [];
   const reason = new Error('stop');
   const ctx = await folder.load([SET_NODE], { events, signal: AbortSignal.abort(reason) });

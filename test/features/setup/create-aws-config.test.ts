@@ -18,7 +18,7 @@ const init = (protocol: string) =>
 const read = (name: string) => readFileSync(join(folder, name), 'utf8');
 
 test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
-  'the generated AWS config for %s has no node whose backup must fail',
+  'the generated AWS config for %s passes pre-deployment validation',
   async (protocol) => {
     await init(protocol);
     const config = parseConfigForCdkDeploy('c.yaml', read('c.yaml').replaceAll(/put-your-([\w-]+)-here/g, '$1'));

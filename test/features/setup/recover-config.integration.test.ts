@@ -60,7 +60,7 @@ const loadRecovered = async () => (await loadTestContext({ cwd: at('new') })).co
 const listStored = async () =>
   (await readdir(at('disk/backups/acme/configs'))).filter((each) => each.endsWith('.json'));
 
-test('the config is recovered from the vault and the key’s fingerprint, without making a new decryption key', async () => {
+test('a lost config is recovered from the vault, given the signing key’s fingerprint', async () => {
   await store();
   await store('bank', 'timeZone: Europe/Zurich');
   const fingerprint = /--public-key (\w+)/.exec(await readFile(at('old/ledgerhold-recovery.txt'), 'utf8'))?.[1] ?? '';
@@ -77,7 +77,7 @@ test('the config is recovered from the vault and the key’s fingerprint, withou
   await expect(recover()).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('each config is stored once in a shared vault, and --node chooses which to recover', async () => {
+test('config recovery requires --node if the vault holds several configs', async () => {
   for (const node of ['bank', 'fund', 'bank', 'fund']) await store(node);
   expect(await listStored()).toHaveLength(2);
   await expect(recover()).rejects.toThrow('several configs');
@@ -111,7 +111,7 @@ test('config recovery writes nothing without the right public key', async () => 
   expect(await readdir(at('new'))).toEqual([]);
 });
 
-test('without a stored config, recovery writes an example config that deletes nothing', async () => {
+test('config recovery falls back to an example config if the vault holds none', async () => {
   const keys = generateKeys();
   await runToyBackup({ vault: createFolderVault(at('disk/old')), keys }, 'one');
   expect(await recover({ publicKey: [keys.publicKey] })).toMatchObject({ storedAt: null, nodes: ['toy-1'] });
@@ -120,7 +120,7 @@ test('without a stored config, recovery writes an example config that deletes no
   expect(written).not.toHaveProperty('retention');
 });
 
-test('recovery instructions (recovery.txt) that point to another vault are reported once', async () => {
+test('a warning is logged once if the recovery instructions name a different vault', async () => {
   await store();
   await store();
   expect(events.map(({ message }) => message)).toEqual([expect.stringMatching(/recovery.txt .*init --page/)]);

@@ -46,7 +46,7 @@ async function importOutputs() {
   return writeStackOutputsIntoConfig(createTestContext({ cwd }), { configFile, outputs: 'outputs.json' });
 }
 
-test('a new config overwrites no file, and warns of secrets that git would not ignore', async () => {
+test('init warns of secret files that an existing .gitignore does not cover', async () => {
   await writeFile(join(cwd, '.gitignore'), 'identity*.txt\n/keys.json\n');
   const create = () => writeExampleConfigAndGitignore(createTestContext({ cwd }), { configFile, protocol: 'splice' });
   const created = await create();
@@ -62,7 +62,7 @@ test('the outputs of a deployed stack fill in the config', async () => {
   assertMatchesSchema(json.StackOutputsJson, toStackOutputsJson(imported));
 });
 
-test('while the main stack exists, `init --retained` reuses only the nodes’ leftover secrets', async () => {
+test('`init --retained` imports only leftover secrets while the stack is still deployed', async () => {
   const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledgerhold/acme/participant-1/identities-AbCdEf';
   const secret = { ARN, Name: 'ledgerhold/acme/participant-1/identities', KmsKeyId: KEY };
   mockClient(KMSClient).resolves({ KeyMetadata: { KeyId: KEY, Arn: KEY, KeyState: 'Enabled' } });

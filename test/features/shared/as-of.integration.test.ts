@@ -82,7 +82,7 @@ test('a vault viewed as of a past time is read-only', async () => {
   await expect(openJanitor(locate(), { path: String })).rejects.toMatchObject(refused);
 });
 
-test('a vault address keeps its asOf time when printed, and an invalid time is refused', () => {
+test('a vault URL’s asOf timestamp survives formatting and parsing', () => {
   expect(locate(formatVaultLocation(locate(), String))).toEqual(locate());
   expect(locate(address.replace('asOf', 'as-of'))).toEqual(locate());
   expect(() => locate('s3://second?asOf=yesterday')).toThrow('"yesterday" is not a time');

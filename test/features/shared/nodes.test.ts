@@ -70,7 +70,7 @@ describe('prepareNodeDatabasesAndOrder', () => {
     await expect(prepare(rest)).rejects.toThrow('MEDIATOR_DB_URL');
   });
 
-  test('one database under two names, users or spellings is detected, and no password is shown', async () => {
+  test('a config is refused if two of its URLs point to the same database', async () => {
     const env = { ...urls, SEQUENCER_DB_URL: 'postgres://other:secret-pw@db.internal:5432/mediator?sslmode=require' };
     const failure = await prepare(env).catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(ConfigInvalid);
@@ -114,7 +114,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     ).not.toThrow();
   });
 
-  test('a node in RDS is backed up locally if its writers are stopped, but cannot also have dumps', async () => {
+  test('a locally run backup can snapshot RDS if the config says how to stop the node', async () => {
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const text = synchronizer
       .replace(mediator, 'rdsCluster: my-db, positions: { url: { env: MEDIATOR_DB_URL } }')

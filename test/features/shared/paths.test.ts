@@ -9,10 +9,10 @@ test.each([
   ['vault', '/etc/ledgerhold/vault'],
   ['../vault', '/etc/vault'],
   ['/srv/~/vault', '/srv/~/vault'],
-])('the path %s resolves to %s', (written, meant) => {
+])('the configured path %s resolves to %s', (written, meant) => {
   expect(resolveUserPath('/etc/ledgerhold', written)).toBe(meant);
 });
 
-test('a path in another user’s home folder is not guessed', () => {
+test('a path that starts with ~user is refused, not expanded', () => {
   expect(() => resolveUserPath('/etc', '~anna/vault')).toThrow('another user');
 });

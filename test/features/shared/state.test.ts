@@ -40,7 +40,7 @@ test.each([
   expect(findStateFolders(at('etc'), 'lab', env).current).toMatch(expected);
 });
 
-test('an operator’s command uses the same state folder as the service for this config', async () => {
+test('CLI commands share the systemd service’s state folder for the same config', async () => {
   const { current } = findStateFolders(at('etc'), 'lab', { STATE_DIRECTORY: at('service') });
   await mkdir(current, { recursive: true });
   expect(findStateFolders(at('etc'), 'lab', { HOME: at('home') }, at('service')).current).toBe(current);
@@ -54,7 +54,7 @@ test('two configs do not share a state folder, and nothing is written next to th
   expect(existsSync(at('etc/.ledgerhold'))).toBe(false);
 });
 
-test('a state file in its old location next to the config is read, but ignored once the state is cleared', async () => {
+test('local state is read from its legacy location until it is cleared', async () => {
   await mkdir(at('etc/.ledgerhold'));
   await writeFile(at('etc/.ledgerhold/x.json'), '1');
   const store = createStateStore(await load(), 'x.json');
@@ -70,7 +70,7 @@ async function stopBank(ctx: Awaited<ReturnType<typeof load>>, calls: string[], 
   await withServiceStopped(target, service, createHaltPorts(ctx, { now: () => new Date() }), AbortSignal.any([]), work);
 }
 
-test('a backup does not stop a node again if a state file next to the config says that it is stopped', async () => {
+test('a backup refuses to stop a node that another backup has already stopped', async () => {
   const calls: string[] = [];
   await stopBank(await loadConfig('etc/one.yaml', { cwd: root, env: {} }), calls, async () => {
     expect(await findErrorIfNodeHalted(await load(), 'bank')).toMatchObject({ name: 'HaltedElsewhere' });

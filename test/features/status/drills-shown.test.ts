@@ -69,7 +69,7 @@ test('of several inconclusive restore tests, the newest is shown', async () => {
   expect(rows).toEqual(['restore test unknown, toy-1/2, 1 day ago: restore the snapshots: InstanceQuotaExceeded']);
 });
 
-test('status says what a restore test did not decrypt, and whether it restored nothing', async () => {
+test('status lists the files that a restore test did not decrypt', async () => {
   const steps = [step('open app', 'passed', '2 GB'), step('open identities', 'unknown', 'not opened: no right')];
   const { rows, json } = await shown({ outcome: 'passed', steps, restored: false });
   expect(rows).toEqual(['restore test passed, toy-1/1, 1 day ago, nothing was restored, not opened: identities']);

@@ -9,7 +9,7 @@ import { SEALED_AT, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 
-test('`history` lists the only chain from genesis on, and refuses a wrong name', async () => {
+test('`history` lists a chain’s backed-up block ranges from genesis on', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
   await (await createHistoryRunner(place, 5)).run('one');
   const ctx = createTestVaultContext({ cwd: folder.resolve() }, { vault: 'vault' });

@@ -31,7 +31,7 @@ test('backups are listed without a config, and a damaged one does not hide the o
   assertMatchesSchema(SetListJson, toSetListJson(list));
 });
 
-test('a backup’s details list each dump, and its signature is checked only against the given keys', async () => {
+test('a backup’s details show its signature as untrusted given the wrong public key', async () => {
   await folder.sealSet('one');
   const details = await readSetDetails(await folder.load([SET_NODE]), { set: 'latest' });
   expect(details).toMatchObject({ id: 'toy-1/1', signature: undefined });

@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
-test('verify checks a vault with only its public key, compares it with a copy, and saves its state', async () => {
+test('verify needs only the public key to check a vault and compare it with a copy', async () => {
   const result = await verifyBackups(ctx, { sets: 'all', mode: 'bytes', remember: 'seen.json', compare: ['vault'] });
 
   expect(result).toMatchObject({
@@ -36,7 +36,7 @@ test('verify checks a vault with only its public key, compares it with a copy, a
   assertMatchesSchema(VerifyJson, toVerifyJson(result));
 });
 
-test('verifying a damaged vault returns a result, not an error, and saves no state', async () => {
+test('verify reports a damaged vault in its result instead of throwing', async () => {
   await writeFile(join(cwd, 'vault', chainFile), 'damaged');
 
   const result = await verifyBackups(ctx, { sets: 'newest', mode: 'structure', remember: 'seen.json' });

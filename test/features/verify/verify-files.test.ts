@@ -37,7 +37,7 @@ test('verify sorts exported block files by block number, and fails the first fil
 test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
-])('verify rates dumps of an app at offset %d and a participant at 224 as %s', async (offset, status, codes) => {
+])('the consistency of app and participant dumps at offsets %d and 224 is %s', async (offset, status, codes) => {
   await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
   await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 

@@ -18,7 +18,7 @@ function createFixture(options: CacheOptions<number> = { maxAgeMs: 1000, graceMs
   return { fixture, read };
 }
 
-test('cache readers share one load until the version changes', async () => {
+test('concurrent cache reads load the value only once', async () => {
   const { read } = createFixture();
   expect([...(await Promise.all([read(), read()])), await read(), await read('b')]).toEqual([1, 1, 1, 2]);
 });
@@ -47,7 +47,7 @@ test('a cached result is not kept when the clock steps back', async () => {
   expect(await read()).toBe(2);
 });
 
-test('a loaded value can set its own cache lifetime', async () => {
+test('a cache entry’s TTL can depend on its value', async () => {
   const { fixture, read } = createFixture({ maxAgeMs: (loads) => 1000 * loads });
   const answers: number[] = [];
   for (fixture.now of [0, 999, 1000, 2999, 3000]) answers.push(await read());

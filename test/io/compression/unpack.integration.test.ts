@@ -34,7 +34,7 @@ describe('unpacking a tar archive', () => {
     await expect(unpack(pieces(archive, new Error('damaged')))).rejects.toThrow('damaged');
   });
 
-  test('a truncated archive and a missing tar program are reported', async () => {
+  test('unpacking fails if the archive is truncated or tar is not installed', async () => {
     await expect(unpack(pieces(archive.subarray(0, 100_000)))).rejects.toMatchObject({ name: 'NotUnpacked' });
     await expect(unpack(pieces(archive), { PATH: cwd })).rejects.toMatchObject({ name: 'NotUnpacked' });
   });

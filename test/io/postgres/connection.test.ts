@@ -102,7 +102,7 @@ describe('a database’s address', () => {
     expect(() => parseConnection({ url: wrong })).not.toThrow(/secret-word/);
   });
 
-  test('a database address is described without user and password', () => {
+  test('a database URL is printed without user and password', () => {
     expect(formatSourceWithoutCredentials({ url })).toBe('postgres://db.internal:6543/my%20shop');
     expect(formatSourceWithoutCredentials({ url, via: 'docker exec -i db' })).toBe(
       'postgres://db.internal:6543/my%20shop by docker exec -i db',

@@ -34,6 +34,6 @@ test.each([
   ['compression method lz4 not supported', 'built with lz4'],
   ['syntax error at or near ")"', 'of the version that the database was backed up from'],
   ['permission denied for language c', 'Restore as a superuser'],
-])('an object that the server rejects with %s gets a matching suggested fix', (why, remedy) => {
+])('the restore error %s comes with a suggested fix', (why, remedy) => {
   expect(new ObjectRefused('TABLE a', why, 'CREATE TABLE a ();', false).remedy).toContain(remedy);
 });

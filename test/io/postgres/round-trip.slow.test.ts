@@ -102,7 +102,7 @@ describeWithPostgres('a database with every kind of object', () => {
     await runNodeWorkload(there, 'whole');
   });
 
-  test('an ordinary owner restores everything but the listed omissions, and the node keeps working', async () => {
+  test('a restore by a non-superuser gives a working database, and reports skipped objects', async () => {
     const leftOut = await restoreAs(ROLES.node, 'modest');
     expect(titles(leftOut)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     expect(isMissingRequiredObject(leftOut)).toBe(false);
@@ -132,7 +132,7 @@ describeWithPostgres('a database with every kind of object', () => {
     },
   );
 
-  test('an ordinary owner restores a database from imported plain SQL, with the same omissions', async () => {
+  test('a non-superuser can restore all rows from an imported plain SQL dump', async () => {
     const converted = await dumpAndConvert(server.tools, server.url('origin'), '-Fp');
     const expected = LEFT_OUT_BY_NODE.filter((what) => !what.startsWith("the database's"));
     expect(titles(await restoreAs(ROLES.node, 'from_sql', converted))).toEqual(expected.toSorted());

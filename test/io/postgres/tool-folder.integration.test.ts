@@ -21,7 +21,7 @@ describe('the tools for a dump', () => {
     ['16.2', 17],
     ['18beta1', 18],
     ['13.1', 14],
-  ])('a server %s is dumped with the tools of version %i', (server, major) => {
+  ])('PostgreSQL %s is dumped with the oldest compatible pg_dump, %i', (server, major) => {
     expect(selectOldestCompatibleToolFolder(found, undefined, server)).toEqual(named(major));
   });
 
@@ -51,7 +51,7 @@ describe('the tools that read an archive', () => {
     [14, [14, 18], 14],
     [15, [15, 16, 17], 16],
     [16, [15, 16, 17, 18], 17],
-  ])('pg_dump archive version 1.%i, with tools %j installed, is read by those of %i', (minor, found, major) => {
+  ])('dump format 1.%i with PostgreSQL %j installed selects pg_restore %i', (minor, found, major) => {
     const folders = found.map((each) => named(each));
     expect(selectArchiveReader(folders, minor)).toEqual(named(major));
   });
@@ -96,7 +96,7 @@ describe('folders of PostgreSQL’s programs', () => {
       .filter(({ folder }) => folder.startsWith(root))
       .map(({ folder, version }) => `${folder.slice(root.length + 1)} ${version}`);
 
-  test('the search for PostgreSQL’s programs covers the given folder, the PATH and downloads, and skips broken ones', async () => {
+  test('PostgreSQL binaries are found in the configured folder, PATH and download cache', async () => {
     const found = [
       'path 16.1',
       'cache/postgres/server-18.7.0-beta.19/bin 18.7',
@@ -106,7 +106,7 @@ describe('folders of PostgreSQL’s programs', () => {
     expect(await ours(join(root, 'given'))).toEqual(['given 14.9', ...found]);
   });
 
-  test('a configured folder of PostgreSQL’s programs is never skipped for another', async () => {
+  test('a broken configured PostgreSQL bin folder is an error, with no PATH fallback', async () => {
     expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({
       major: 14,
       given: true,

@@ -13,7 +13,7 @@ describe('a command of the config', () => {
     ['sh -c "echo first; echo the reason >&2; exit 3"', /exited with 3: the reason/],
     ['sh -c "kill -9 $$"', /exited with SIGKILL/],
     ['no-such-program', /ENOENT/],
-  ])('the command %s fails, and its last output is reported', async (command, why) => {
+  ])('the error for the failing command %s includes the cause', async (command, why) => {
     await expect(runDetachedCommandOrThrow(command, 10, place)).rejects.toMatchObject({
       name: 'CommandFailed',
       message: expect.stringMatching(why),

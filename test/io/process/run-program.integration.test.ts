@@ -9,7 +9,7 @@ test('a program gets its input, and its output and status are collected', async 
   expect(end).toEqual({ status: 3, signal: null, stdout: Buffer.from('hello'), stderr: 'complaint' });
 });
 
-test('a missing program has status 127', async () => {
+test('running a missing program gives exit status 127', async () => {
   expect(await runProgram({ argv: ['ledgerhold-no-such-program'], environment })).toMatchObject({ status: 127 });
 });
 

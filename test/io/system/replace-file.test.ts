@@ -28,7 +28,7 @@ test.each([writeFileAtomically, writeFileAtomicallySync])(
   },
 );
 
-test('replacing a file syncs its folder, unless the change need not be durable', () => {
+test('an atomic file write fsyncs its folder unless durability is turned off', () => {
   writeFileAtomicallySync(file, '1', { durable: false });
   expect(fsyncSync).toHaveBeenCalledTimes(0);
   writeFileAtomicallySync(file, '2');

@@ -91,7 +91,7 @@ describe('a chain that is started every hour', () => {
     expect(await start('2026-11-24T07:00:00Z', 'manual')).toMatchObject({ outcome: 'taken' });
   });
 
-  test('a chain’s backup hours follow its time zone, and match `serve` on a 25-hour day', async () => {
+  test('a chain’s backup schedule follows its time zone, even across a DST change', async () => {
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-11-24')).toEqual(['05:00', '11:00', '17:00', '23:00']);
     // Midnight is at 22:00 UTC of the day before; the clocks go back at 01:00 UTC, and six hours stay six hours.
     expect(await chainFixture(ON, 'Europe/Zurich').day('2026-10-25')).toEqual(['04:00', '10:00', '16:00', '23:00']);

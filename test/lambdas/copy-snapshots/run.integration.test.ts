@@ -90,7 +90,7 @@ describe('the copies of a backup’s snapshots', () => {
     expect([...fixture.second.objects.keys()]).toEqual(before);
   });
 
-  test('after copying the last file off-site, the Lambda lists the snapshots to copy, with a deadline', async () => {
+  test('the off-site copy moves on to snapshots only after all files are copied', async () => {
     const { vault, second, now } = fixture;
     const journal = { note: () => {}, failure: () => {} };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
@@ -130,7 +130,7 @@ describe('the copies of a backup’s snapshots', () => {
     }
   });
 
-  test('copying snapshots gives the same result whichever call is throttled, unanswered or loses its response', async () => {
+  test('copying snapshots survives throttling or a lost response on any AWS call', async () => {
     await untilDone();
     const calls = fixture.here.log.length + fixture.there.log.length;
     expect(calls).toBeGreaterThan(10);
@@ -279,7 +279,7 @@ describe('permanent faults of a snapshot copy', () => {
   });
 
   test.each(['DBInstanceIdentifier', 'SourceDBSnapshotIdentifier'] as const)(
-    'an existing copy with the same name from another source fails the copy (%s)',
+    'a snapshot copy fails if an unrelated snapshot has its name (different %s)',
     async (field) => {
       const { order } = await app();
       await fixture.look();

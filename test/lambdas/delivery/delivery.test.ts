@@ -54,7 +54,7 @@ describe('listing the members of a deployed network', () => {
     expect(found.pages).toEqual([['passed-over']]);
   });
 
-  test('consortium members served from outside AWS appear in the metrics, but get no upload from AWS', async () => {
+  test('the upload scheduler only monitors members whose uploads run outside AWS', async () => {
     const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
@@ -181,7 +181,7 @@ describe('listing the members of a deployed network', () => {
     expect(started).toEqual([['bank-a_20261129T1234', { member: 'bank-a' }]]);
   });
 
-  test('a member’s upload is restarted under a new execution name if this minute’s has already ended', async () => {
+  test('an upload to a member gets a new Step Functions execution name on a collision', async () => {
     const ended = ['bank-a_20261129T1234', 'bank-a_20261129T1234_2'];
     const started: string[] = [];
     const start = async (name: string) => {
@@ -284,7 +284,7 @@ describe('one delivery run for one member', () => {
     expect(await turn('nobody')).toMatchObject({ outcome: 'off', objects: 0 });
   });
 
-  test('the upload Lambda does not check, fill or suspend a member that is served from outside AWS', async () => {
+  test('the upload Lambda skips a consortium member whose uploads run outside AWS', async () => {
     const { history, join, turn, storeOf, later, vault, elsewhere } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('folder');

@@ -141,7 +141,7 @@ describe('a delivery picks up changes made while it runs', () => {
     expect(held('bank-a').length === shared().length).toBe(again);
   });
 
-  test('a running upload notices that the member has added a chain and requested a bucket check', async () => {
+  test('an upload in progress picks up a chain that the consortium member has just added', async () => {
     const { history, second, join, turn, act, storeOf, held, shared, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('b'));
@@ -197,13 +197,13 @@ describe('a delivery with a damaged chain', () => {
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
   });
 
-  test('an upload that hits a damaged chain backup re-verifies the member’s files before it fails', async () => {
+  test('a damaged chain backup does not prevent re-verifying a consortium member’s bucket', async () => {
     const { turn, storeOf } = await damagedFixture();
     await expect(turn('bank-a')).rejects.toMatchObject({ kind: 'violation' });
     expect(storeOf('bank-a').keysRead).not.toEqual([]);
   });
 
-  test('an upload with only a damaged chain backup left fails instead of looping, even with no time left', async () => {
+  test('an upload to a member fails instead of looping on a damaged chain backup', async () => {
     const { turn } = await damagedFixture();
     await turn('bank-a').catch(() => {});
     await expect(turn('bank-a', 0)).rejects.toMatchObject({ kind: 'violation' });

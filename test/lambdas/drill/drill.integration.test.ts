@@ -197,7 +197,7 @@ test('a node’s second concurrent restore test is refused, and the first keeps 
   expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
 });
 
-test('a restore test started before an upgrade finishes without the newly added decryption step', async () => {
+test('a restore test started by an older workflow version still passes after an upgrade', async () => {
   const definition = loadBuiltWorkflow('drill');
   const { States } = definition;
   const opening = 'ForEachComponent';

@@ -77,7 +77,7 @@ describe('a restore test on AWS that may decrypt', () => {
     ['KMSInvalidStateException', 'failed', 'nobody can decrypt it'],
     ['DisabledException', 'failed', 'nobody can decrypt it'],
     ['AccessDeniedException', 'unknown', 'not opened: KmsKeyUnusable'],
-  ])('a KMS error %s makes the restore test %s', async (refusal, outcome, text) => {
+  ])('the KMS error %s gives a restore test the outcome %s', async (refusal, outcome, text) => {
     const fixture = await createFixtureWith();
     fixture.kms.refusal = refusal;
     await fixture.drill();
@@ -85,7 +85,7 @@ describe('a restore test on AWS that may decrypt', () => {
     expect(await stepOf(fixture, 'identities')).toMatchObject({ outcome, text: expect.stringContaining(text) });
   });
 
-  test('a restore test on AWS decrypts a backup without snapshots, and does not claim to have restored it', async () => {
+  test('a restore test on AWS decrypts a dump-only backup, but creates no RDS instance', async () => {
     const fixture = await createFixtureWith({ dumps: true });
     await fixture.drill();
     const record = await fixture.newest();

@@ -49,7 +49,7 @@ describe('a member that leaves', () => {
     expect((await leave(fixture)).json.state).toBe('left');
   });
 
-  test('a consortium member cannot undo an operator’s decision about it by leaving', async () => {
+  test('a suspended or removed member cannot regain access by leaving and rejoining', async () => {
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     const suspended = await joined();
     const fault = { name: 'SUSPENDED', message: 'm', remedy: 'r' };

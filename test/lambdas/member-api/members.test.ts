@@ -107,7 +107,7 @@ describe('a member that registers itself', () => {
     expect({ status, error: json.error }).toMatchObject({ status: 400, error: { name, remedy: expect.any(String) } });
   });
 
-  test('a consortium member may register its own KMS key, and a bucket name reserved for its account', async () => {
+  test('a consortium member can register a bucket with its own KMS key', async () => {
     const kmsKey = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd';
     const bucket = 'ledgers-222222222222-eu-west-1-an';
     const { json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, bucket, kmsKey });

@@ -11,7 +11,7 @@ import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 const URL = '/nodes/consortium/backup';
 
 describe('the backup of a chain', () => {
-  test('a chain’s backup settings follow the config until the operator changes them, each time as a new version', async () => {
+  test('each API change to a chain’s backup settings creates a new version', async () => {
     const fixture = createApiFixture();
     const initial = (await fixture.call(OPERATOR, 'GET', URL)).json;
     expect(initial).toEqual({

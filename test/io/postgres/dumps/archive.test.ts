@@ -151,7 +151,7 @@ describe('a custom-format dump', () => {
     await expect(read(bytes.subarray(0, -1), [])).rejects.toThrow(DumpDamaged);
   });
 
-  test('a dump that lacks the requested rows is reported as unsupported', async () => {
+  test('querying a schema-only dump for rows fails as unsupported', async () => {
     const entries = shelf.entries.filter(({ kind }) => kind !== 'TABLE DATA');
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(UnsupportedDump);
   });
@@ -163,7 +163,7 @@ describe('a custom-format dump', () => {
     await expect(read(writeArchive({ ...shelf, entries }))).rejects.toThrow(/not UTF-8.*LATIN1/);
   });
 
-  test('reading a dump compares integers numerically, and everything else by bytes', async () => {
+  test('a MAX query on a dump compares integers numerically and text bytewise', async () => {
     const rows = (row: object) => [{ schema: 'app', status: 'rows', rows: [row] }];
     const largest = async (max: string) =>
       (await read(writeArchive(shelf), [{ table: 'box', columns: [], max }])).facts;

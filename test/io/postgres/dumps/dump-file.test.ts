@@ -39,13 +39,13 @@ test.each([
   ['it has Windows line endings', ROLES.replaceAll('\n', '\r\n')],
   ['a byte order mark', `\xef\xbb\xbf${ROLES}`],
   ['in UTF-16', Buffer.from(`\ufeff${ROLES}`, 'utf16le').toString('latin1')],
-])('a dump is not called damaged if it can be converted: %s', async (why, content) => {
+])('a re-encoded dump is reported as unsupported, not as damaged: %s', async (why, content) => {
   const refused = read(content);
   await expect(refused).rejects.toThrow(UnsupportedDump);
   await expect(refused).rejects.toThrow(why);
 });
 
-test('an archive that PowerShell has saved as text is damaged, and the message says so', async () => {
+test('a dump corrupted by PowerShell’s UTF-16 output gets an error naming PowerShell', async () => {
   const refused = read(Buffer.from(`\ufeff${archive('none').toString('latin1', 0, 100)}`, 'utf16le'));
   await expect(refused).rejects.toThrow(DumpDamaged);
   await expect(refused).rejects.toThrow('PowerShell');
@@ -90,7 +90,7 @@ test.each([
   ['plain', sql, (bytes: Buffer) => bytes],
   ['plain, in a file compressed by gzip', sql, gzipSync],
   ['plain, in a file compressed by zstd', sql, zstdCompressSync],
-])('the largest values of a long table are found, and every byte is counted: %s', async (_, dump, stored) => {
+])('a MAX query with GROUP BY works on a large table in a dump: %s', async (_, dump, stored) => {
   const [reading] = await read(stored(dump), [{ table: 'event', columns: ['source'], max: 'ts' }]);
   const rows = [
     { source: '0', ts: '1998' },

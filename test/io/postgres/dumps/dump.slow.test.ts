@@ -170,7 +170,7 @@ describeWithPostgres('dumping a database', () => {
       expect(error.message).toContain('shopp');
     });
 
-    test('dumping a server that is down counts as an external failure', async () => {
+    test('dumping a server that is down reports the database as unavailable', async () => {
       const url = source().url.replace(`:${server.port}/`, ':1/');
       expect(await failing({ ...source(), url })).toMatchObject({ name: 'DatabaseUnavailable', kind: 'external' });
     });
@@ -225,7 +225,7 @@ describeWithPostgres('dumping a database', () => {
     ['tools that are not there', { tools: '/nowhere' }, 'NoPostgresTools'],
     ['a command that is not there', { via: '/nowhere/docker exec -i db' }, 'PostgresToolFailed'],
     ['a root certificate that is not there', { sslRootCert: '/nowhere/root.crt' }, 'BadPostgresSource'],
-  ])('a dump by %s is refused', async (_, more, name) => {
+  ])('dumping a database fails if configured with %s', async (_, more, name) => {
     expect(await failing({ url: asReader(), ...more })).toMatchObject({ name });
   });
 

@@ -8,19 +8,19 @@ const MEBIBYTE = Buffer.alloc(2 ** 20, 'a');
 const TOO_LONG = Array<Buffer>(MAX_DUMP_STATEMENT_BYTES / 2 ** 20 + 1).fill(MEBIBYTE);
 
 describe('a dump beyond the limits', () => {
-  test('a dump is refused if a needed value exceeds the size limit', () => {
+  test('reading a dump fails if a queried value exceeds 64 MiB', () => {
     const { feed } = createCopyRowReader([0], () => {});
     expect(() => TOO_LONG.map(feed)).toThrow('more than 67108864 bytes');
   });
 
-  test('a dump with an oversized value is read if that value is not needed', () => {
+  test('a dump can be read despite an oversized value in an unqueried column', () => {
     const read: unknown[] = [];
     const rows = createCopyRowReader([1], ([, value]) => read.push(value && unescapeCopySlice(value)));
     for (const chunk of [...TOO_LONG, Buffer.from('\t7\n\\'), Buffer.from('.'), Buffer.from('\n')]) rows.feed(chunk);
     expect([read, rows.hasEnded()]).toEqual([['7'], true]);
   });
 
-  test('a dump with an endless INSERT is refused', () => {
+  test('a dump with an INSERT over 64 MiB is refused', () => {
     expect(() => TOO_LONG.map(createInsertRowReader(() => {}).feed)).toThrow('more than 67108864 bytes');
   });
 

@@ -25,7 +25,7 @@ async function read(url: string): Promise<Primary> {
 }
 
 describeWithPostgres('the replication of a server', () => {
-  test('the replication query lists standbys but not log archivers, and does not treat a standby as a primary', async () => {
+  test('the replication check counts standbys, but not pg_receivewal clients', async () => {
     const server = await startThrowawayPostgres({ settings: REPLICATES });
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-archive-'));
     const url = server.url('postgres');

@@ -91,7 +91,7 @@ describe('what a restore will leave out', () => {
     expect(lines).toEqual({ leftOut: [], missing: [] });
   });
 
-  test('a restore lists the SQL for each object that it will omit, after the database roles that it needs', () => {
+  test('a restore prints the SQL to create the objects that it skips, missing roles first', () => {
     const policy = 'CREATE POLICY few ON public.a FOR SELECT TO node, "the auditor" USING ((id < 5));';
     const aside = { schema: 'public', needs: [2], section: 'none' } as const;
     const all = [
@@ -167,7 +167,7 @@ describe('what a plan predicts from a receipt', () => {
     expect(lines[3]?.make).toContain('GRANT CREATE ON TABLESPACE "fast" TO "node";');
   });
 
-  test('a restore plan lists a missing role’s attributes, and what no dump contains', () => {
+  test('a restore plan lists the SQL to recreate missing roles and subscriptions', () => {
     const roles = [
       'CREATE ROLE app LOGIN;',
       'CREATE ROLE node LOGIN;',
@@ -187,7 +187,7 @@ describe('what a plan predicts from a receipt', () => {
     expect(lines.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
   });
 
-  test('a restore plan lists every role if the server is unreachable, and none if the backup recorded none', () => {
+  test('a restore plan lists all backed-up roles if the target server is unreachable', () => {
     expect(listManualRestoreSteps(notes, undefined, 'app').map(({ what }) => what)).toEqual([
       'the role auditor',
       'the role node',

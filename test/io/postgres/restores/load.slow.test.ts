@@ -110,7 +110,7 @@ describeWithPostgres('a restore with several jobs', () => {
     expect(await dumpAsSortedSql(server.tools, server.url(name))).toBe(original);
   });
 
-  test('a parallel restore loads one table on as many connections as it has jobs, or as the server gives it', async () => {
+  test('a parallel restore uses one connection per job, up to the role’s connection limit', async () => {
     await query('postgres', 'CREATE DATABASE sessions');
     await query(
       'sessions',
@@ -132,7 +132,7 @@ describeWithPostgres('a restore with several jobs', () => {
     }
   });
 
-  test('a parallel restore reports bytes and indexes, and leaves fresh statistics but no changed setting', async () => {
+  test('a parallel restore reports its progress in bytes loaded and indexes built', async () => {
     const seen: LoadProgress[] = [];
     await restore('analyzed', dump, { onProgress: (progress) => seen.push(progress) });
     expect(seen.some(({ bytes, unindexedBytes }) => bytes < dump.length && unindexedBytes > 0)).toBe(true);

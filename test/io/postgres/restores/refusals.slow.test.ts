@@ -109,7 +109,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await drill('roles', dump)).toContain('its owner cannot create INDEX');
   });
 
-  test('a rejected view makes the restore incomplete, and a rejected primary key also omits its foreign keys', async () => {
+  test('a restore reports objects that PostgreSQL rejects, and skips their dependents', async () => {
     const dump = await dumpNewDatabase(
       'newer',
       'CREATE TABLE box (id int PRIMARY KEY, next int REFERENCES box); CREATE VIEW seen AS TABLE box',
@@ -172,7 +172,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     expect(await query('zoned_copy', 'TABLE days')).toEqual(['2026-01-02,true']);
   });
 
-  test('a restore lists its sessions without a new connection, which would block a database rename', async () => {
+  test('a restore identifies its own database sessions without opening another connection', async () => {
     await query('postgres', 'CREATE DATABASE watched');
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);

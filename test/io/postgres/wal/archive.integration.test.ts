@@ -23,7 +23,7 @@ describe('an archive of pgBackRest', () => {
     );
   }
 
-  test('a WAL archive covers the time from its first good backup to its last commit, across folders', async () => {
+  test('the point-in-time recovery window spans the first good backup to the last commit', async () => {
     const archive = await read({
       backups: [{ ...backup('1:4093', 5), error: true }, backup('1:4094', 10)],
       segments: { '1:4093': [], '1:4094': [], '1:4095': [at(20)], '1:4096': [at(30), at(40.5)], '1:4097': [] },
@@ -53,7 +53,7 @@ describe('an archive of pgBackRest', () => {
     const abandoned = { '1:1': [], '1:2': [at(20)], '1:3': [at(30)], '1:4': [], '1:5': [at(50)] };
     const files = { '00000002.history': '1\t0/300100\tbefore 2026-01-01\n' };
 
-    test('recovery follows the new timeline, and uses no base backup from the abandoned one', async () => {
+    test('point-in-time recovery ignores base backups on an abandoned timeline', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:4': [at(70)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(70) }]);
       expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
@@ -64,13 +64,13 @@ describe('an archive of pgBackRest', () => {
       expect(archive.spans).toEqual([{ from: at(11), to: at(60), missing: formatSegmentName('2:4') }]);
     });
 
-    test('recovery returns to the old timeline once that has the newest base backup', async () => {
+    test('point-in-time recovery uses the old timeline if it has the newest base backup', async () => {
       const segments = { ...abandoned, '1:6': [], '2:3': [at(60)] };
       const archive = await read({ backups: [...backups, backup('1:6', 90)], files, segments, storedAt: at(61) });
       expect(archive).toMatchObject({ timeline: 1, newest: formatSegmentName('1:6'), to: at(91) });
     });
 
-    test('recovery needs a base backup of the new timeline if its history is not archived', async () => {
+    test('WAL recovery needs a base backup on a timeline that has no history file', async () => {
       const segments = { ...abandoned, '2:3': [at(60)], '2:4': [] };
       await expect(read({ backups, segments })).rejects.toThrow('no base backup that leads to timeline 2');
       const archive = await read({ backups: [...backups, backup('2:4', 70)], segments });
