@@ -119,7 +119,7 @@ describe('the log of a step', () => {
     expect(written.join('')).not.toContain('sentinel');
   });
 
-  test('a Lambda logs a failure with its suggested fix, and the execution that owns the backup', async () => {
+  test('a Lambda logs a failure with its suggested fix and its Step Functions execution', async () => {
     const claim = defineStep({
       ...capture,
       name: 'claim',

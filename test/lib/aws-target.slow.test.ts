@@ -38,7 +38,7 @@ const warnings = (stack: Stack) =>
     .findWarning('*', Match.stringLikeRegexp('the stack is in'))
     .map(({ entry }) => JSON.stringify(entry.data));
 
-test('a user’s own CDK app gets the config’s tags, and the endpoints of private networks', () => {
+test('a user’s own CDK stack gets the configured tags and an output listing VPC endpoints', () => {
   const template = Template.fromStack(stackIn());
   template.hasResourceProperties('AWS::S3::Bucket', {
     Tags: Match.arrayWith([{ Key: 'team', Value: 'ledger' }]),

@@ -200,7 +200,7 @@ test('each KMS key states its purpose and what deleting it loses, in fields that
   for (const alias of aliases) expect(alias).not.toHaveProperty('DeletionPolicy', 'Retain');
 });
 
-test('state machine log groups need no entry in the account’s resource policy, and are unique per stack', () => {
+test('state machine log groups are under /aws/vendedlogs, with names unique to the stack', () => {
   const [main] = templatesOf([canton('one')]);
   const names = Object.values(main?.findResources('AWS::Logs::LogGroup') ?? {}).flatMap(
     ({ Properties: { LogGroupName: name } }) => (name === undefined ? [] : [name]),

@@ -90,7 +90,7 @@ const results = [...DEPLOYABLE, example].map((config) => {
 const printed = results.map((each) => each.printed).join('\n');
 const named = results.flatMap(({ unused }) => unused);
 
-test('the test for ignored config keys covers every key of the schema', () => {
+test('every key of the config schema is tested for its effect on an AWS deployment', () => {
   const written = results.flatMap(({ config }) => listLeaves(config)).map(({ key }) => toSchemaKey(key));
   const reported = [...named.map(toSchemaKey), ...Object.keys(UNSUPPORTED)];
   const missing = [...new Set(listSchemaKeys(buildJsonSchema()))].filter(
@@ -127,7 +127,7 @@ test.each(Object.entries(UNSUPPORTED))('synthesis says that a config with %s can
   expect(explainProblems(config)).toMatch(/no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`/);
 });
 
-test('synthesis warns of notification settings that AWS ignores, and notes CLI-only settings', () => {
+test('CDK synthesis reports config settings that have no effect on AWS', () => {
   expect(printed).toMatch(/warning the deployment does not use .*notify\.slack.*; only `ledgerhold serve` does/);
   expect(printed).toMatch(/info the deployment does not use .*nodes\[]\.deployment.*; only the command line does/);
   expect(named).not.toContain('encryption.recipients');

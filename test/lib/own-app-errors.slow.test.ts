@@ -35,7 +35,7 @@ test.each([
   ['ChainTooWide', chain(`validators: [${VALIDATORS.join(', ')}]`)],
   ['RpcOutOfReach', chain('validators: [{ name: a, rpc: { env: RPC } }]')],
   ['ConfigInvalid', participant('P_1')],
-])('%s of a config is printed without a stack trace', async (name, node) => {
+])('the config error %s is printed without a stack trace', async (name, node) => {
   const file = join(folder, `${name}.yaml`);
   await writeFile(file, `network: acme\nnodes: [${node}]\n`);
   let thrown: unknown;

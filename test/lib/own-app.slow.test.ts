@@ -39,7 +39,7 @@ interface Resource {
 const listProperties = (template: { Resources: Record<string, Resource> }, type: string) =>
   Object.values(template.Resources).flatMap(({ Type, Properties }) => (Type === type ? [Properties] : []));
 
-test('a CDK app built from low-level constructs stores its config for the CLI, and is warned of missing stacks', () => {
+test('a CDK app built from low-level constructs warns of configured stacks that it omits', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);
@@ -68,7 +68,7 @@ test('a CDK app built from low-level constructs stores its config for the CLI, a
   expect(schedules.map((each) => each['ScheduleExpression'])).toEqual(['cron(0 1 * * ? *)', 'cron(0 13 * * ? *)']);
 });
 
-test('`createStacks` adds every stack', () => {
+test('`createStacks` adds all configured stacks to a user’s CDK app', () => {
   const names = createStacks(createApp(), file).map(({ stackName }) => stackName.replace('Ledgerhold-acme', ''));
   const expected = ['', '-Group2', '-Chain-chain', '-Delivery', '-Drills', '-MemberApi', '-Second'];
   expect(names).toEqual(expect.arrayContaining(expected));

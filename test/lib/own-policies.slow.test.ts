@@ -238,7 +238,7 @@ test('every deployed Lambda runs to completion under its own IAM policy', () => 
   ]);
 });
 
-test('the IAM policy test scenario has a node of every ledger and every kind of source that AWS can back up', () => {
+test('the IAM policy tests cover every ledger type and data source supported on AWS', () => {
   const protocols = config.nodes.map(({ protocol }): string => protocol);
   // config-keys.slow.test.ts shows that these two are refused on AWS.
   expect(ledgers.map(({ name }) => name).filter((name) => !protocols.includes(name))).toEqual(['tessera', 'lightning']);
@@ -338,14 +338,14 @@ describe('with the construct’s grants and the stack’s name', () => {
     ['restore', 'restore plan --node validator --identity kms --out plan.json', 0],
     ['restore', 'restore apply plan.json --fenced --identity kms', 3],
     ['restore', 'restore apply plan.json --undo --fenced', 0],
-  ])('`%s` allows `%s`', async (role, command, exit) => {
+  ])('the CDK construct’s `%s` grant allows the command `%s`', async (role, command, exit) => {
     expect(await runAs(role, command)).toEqual({ exit, denials: [] });
   });
 
   test.each([
     ['backup', extract.replace('identities.json', 'refused.json'), 'kms:Decrypt'],
     ['read', 'backup --node consortium', 'states:StartExecution'],
-  ])('`%s` does not allow `%s`', async (role, command, action) => {
+  ])('the CDK construct’s `%s` grant does not allow the command `%s`', async (role, command, action) => {
     const { exit, denials } = await runAs(role, command);
     expect(denials).toContainEqual(expect.stringContaining(action));
     expect(exit).not.toBe(0);

@@ -20,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => simulator.close());
 
 test(
-  'in random simulations of backups and failures, Ledgerhold reports nothing that is untrue',
+  'backups are reported accurately in randomized failure simulations',
   async () => {
     const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
@@ -52,7 +52,7 @@ const CAUGHT_BY: Record<BugName, RegExp> = {
   'the dead man’s switch is pinged after every run': /restore succeeds/,
 };
 
-test.each(Object.entries(CAUGHT_BY))('the simulation catches this bug: %s', async (bug, oracle) => {
+test.each(Object.entries(CAUGHT_BY))('the randomized backup simulation catches an injected bug: %s', async (bug, oracle) => {
   const { failures } = await simulator.run(listFirstSeeds(MIN_LIVES), { bug: bug as BugName });
   expect(failures[0]?.oracle).toMatch(oracle);
 });

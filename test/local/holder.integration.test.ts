@@ -9,7 +9,7 @@ const onLinux = linux ? test : test.skip;
 const named = (what: string) => (linux ? what : `${what} (this system has no /proc)`);
 
 describe('a lease’s holder', () => {
-  test('each backup run locks its node under a new id, and is not considered dead while its process lives', () => {
+  test('a backup lock has a unique owner id, and is not stale while its process runs', () => {
     expect(createLeaseHolderId()).not.toBe(createLeaseHolderId());
     expect(isHolderProcessCertainlyDead(createLeaseHolderId())).toBe(false);
   });
@@ -39,14 +39,14 @@ describe('a lease’s holder', () => {
     ['another machine', (parts: string[]) => ['elsewhere', ...parts.slice(1)]],
     ['another boot', (parts: string[]) => [parts[0] ?? '', 'other-boot', ...parts.slice(2)]],
     ['another container', (parts: string[]) => [...parts.slice(0, 2), 'pid:[1]', ...parts.slice(3)]],
-  ])('a process that has locked a node for backup is never assumed dead if it is on %s', (_where, change) => {
+  ])('a backup lock’s owner process is never assumed dead if it is from %s', (_where, change) => {
     const parts = createLeaseHolderId().split('/');
     parts[3] = '999999999';
     expect(isHolderProcessCertainlyDead(change(parts).join('/'))).toBe(false);
   });
 
   test.each(['', 'arn:aws:states:eu-central-1:1:execution:x:y', 'a/b/c'])(
-    'a process that has locked a node for backup is not assumed dead if its id is unrecognized (%j)',
+    'a backup lock’s owner is not assumed dead if its id cannot be parsed (%j)',
     (holder) => {
       expect(isHolderProcessCertainlyDead(holder)).toBe(false);
     },

@@ -38,7 +38,7 @@ describe('generateSigningKeyFile', () => {
 });
 
 describe('createKeyFileSigner', () => {
-  test.each(['pkcs8', 'sec1'] as const)('the key file signer signs with a key in %s', async (type) => {
+  test.each(['pkcs8', 'sec1'] as const)('manifests can be signed with a key file in %s format', async (type) => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     writeFileSync(path, privateKey.export({ type, format: 'pem' }), { mode: 0o600 });
     const signer = await createKeyFileSigner(path);
@@ -47,7 +47,7 @@ describe('createKeyFileSigner', () => {
     expect(await signer.fingerprint()).toBe(computeKeyFingerprint(await signer.publicKeyPem()));
   });
 
-  test('the key file signer reads a key file that Windows saved as UTF-16', async () => {
+  test('a signing key file that Windows saved as UTF-16 can be read', async () => {
     const publicKey = await generateSigningKeyFile(path);
     writeFileSync(path, Buffer.from(`\ufeff${readFileSync(path, 'utf8')}`, 'utf16le'));
     expect(await (await createKeyFileSigner(path)).publicKeyPem()).toBe(publicKey);
@@ -66,7 +66,7 @@ describe('createKeyFileSigner', () => {
     ['a Secret with the default mode', { mode: 0o644, uid: 0, gid: 2000 }, 1000, true],
     ['a key that the group can replace', { mode: 0o660, uid: 0, gid: 2000 }, 1000, true],
     ['a user’s own key that a group can read', { mode: 0o640, uid: 1000, gid: 2000 }, 1000, true],
-  ])('the signing key’s permission check decides whether other users can access %s', (_, stats, user, exposed) => {
+  ])('signing key file permissions are classified as safe or too open: %s', (_, stats, user, exposed) => {
     expect(isAccessibleToOthers(stats, user)).toBe(exposed);
   });
 
@@ -75,7 +75,7 @@ describe('createKeyFileSigner', () => {
     await expect(createKeyFileSigner(folder)).rejects.toThrow('it is a folder');
   });
 
-  test('the key file signer refuses a file that is not a suitable key, without printing its content', async () => {
+  test('an invalid signing key file is refused without printing its content', async () => {
     const rsa = generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey.export({ type: 'pkcs8', format: 'pem' });
     const cut = readFileSync((await generateSigningKeyFile(path), path), 'utf8').replace(
       /.{20}\n-----END/,
@@ -95,7 +95,7 @@ const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 const withOpenssl = hasOpenssl ? describe : describe.skip;
 
 withOpenssl(`openssl alone${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => {
-  test('the key file signer’s signatures verify', async () => {
+  test('a manifest signed with a local key file verifies with OpenSSL', async () => {
     const publicKey = await generateSigningKeyFile(path);
     const file = (name: string, content: string | Uint8Array) => {
       writeFileSync(join(folder, name), content);

@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(home, { recursive: true }));
 
-test('probing a usable disk leaves it unchanged, with or without a vault', async () => {
+test('checking that a file system can store backups leaves no files behind', async () => {
   await assertFileSystemSupportsVault(join(home, 'vault'));
   expect(await readdir(home)).toEqual([]);
   await mkdir(join(home, 'vault/.ledgerhold-tmp'), { recursive: true });

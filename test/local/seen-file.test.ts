@@ -34,7 +34,7 @@ const seen = (node: string, seq: number): Seen =>
 const good = Buffer.from(toCanonicalBytes(seen('consortium', 3))).toString();
 
 describe('the state file of a verification', () => {
-  test('verify remembers the newest backups seen in one line of canonical JSON, and leaves no temporary file', async () => {
+  test('`verify --remember` writes its state file as canonical JSON', async () => {
     expect(await readSeenFile(file)).toBeUndefined();
     await updateSeenFile(file, () => seen('consortium', 3));
     expect(readFileSync(file, 'utf8')).toBe(good);
@@ -49,7 +49,7 @@ describe('the state file of a verification', () => {
     ['with a digest that is none', good.replace('aaaa', 'zzzz')],
     ['about something else', '{"format":"ledgerhold/vault/1","network":"acme"}'],
     ['huge', good.padEnd(2 ** 20 + 1)],
-  ])('verify refuses its file of backups already seen, and leaves it unchanged, if it is %s', async (_, text) => {
+  ])('`verify --remember` rejects an invalid state file without overwriting it (%s)', async (_, text) => {
     writeFileSync(file, text);
     await expect(readSeenFile(file)).rejects.toThrow(SeenUnreadable);
     await expect(updateSeenFile(file, () => seen('consortium', 9))).rejects.toMatchObject({
@@ -62,13 +62,13 @@ describe('the state file of a verification', () => {
     expect(readdirSync(folder)).toEqual(['seen.json']);
   });
 
-  test('verify refuses its file of backups already seen if it has a newer format, or is a folder', async () => {
+  test('`verify --remember` rejects a state file that has a newer format or is a folder', async () => {
     writeFileSync(file, good.replace('seen/1', 'seen/2'));
     await expect(readSeenFile(file)).rejects.toThrow(UnknownFormat);
     await expect(readSeenFile(folder)).rejects.toThrow(SeenUnreadable);
   });
 
-  test('none of twenty concurrent updates to verify’s file of backups already seen is lost', async () => {
+  test('concurrent writes to the `verify --remember` state file lose no updates', async () => {
     const writers = Array.from({ length: 20 }, (_, n) => {
       const mine = seen(`node-${n % 10}`, n + 1);
       return updateSeenFile(file, (current) => mergeSeenRecords(current, mine));
@@ -78,7 +78,7 @@ describe('the state file of a verification', () => {
     expect(heads).toEqual(Array.from({ length: 10 }, (_, n) => `node-${n} ${n + 11}`));
   });
 
-  test('verify waits while its file of backups already seen is locked, and the suggested fix unlocks it', async () => {
+  test('`verify --remember` waits for the lock on its state file, up to a timeout', async () => {
     writeFileSync(file, good);
     writeFileSync(`${file}.lock`, '');
     const refused = updateSeenFile(file, () => seen('consortium', 9), 40);
@@ -89,7 +89,7 @@ describe('the state file of a verification', () => {
     expect(await readSeenFile(file)).toEqual(seen('consortium', 9));
   });
 
-  test('verify’s file of backups already seen is unchanged if none is new, or if the update fails', async () => {
+  test('a failed or empty update leaves the `verify --remember` state file unchanged', async () => {
     writeFileSync(file, good);
     await updateSeenFile(file, () => undefined);
     const failing = updateSeenFile(file, () => {
@@ -100,7 +100,7 @@ describe('the state file of a verification', () => {
     expect(readdirSync(folder)).toEqual(['seen.json']);
   });
 
-  test('verify’s file of backups already seen may be a symbolic link, and an unwritable path is a named error', async () => {
+  test('`verify --remember` follows a symbolic link to its state file', async () => {
     mkdirSync(join(folder, 'elsewhere'));
     symlinkSync(join(folder, 'elsewhere/seen.json'), file);
     writeFileSync(join(folder, 'elsewhere/seen.json'), good);

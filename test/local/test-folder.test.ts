@@ -39,7 +39,7 @@ test('a restore test is stopped before it fills the disk, and leaves nothing', a
   expect(await readdir(parent)).toEqual([]);
 });
 
-test('a restore test’s folder from before a reboot is deleted, and that of a running one is not', async () => {
+test('cleanup deletes restore test folders from before a reboot, but not those in use', async () => {
   const old = join(parent, 'ledgerhold-test-old');
   await mkdir(old);
   await writeFile(join(old, 'holder'), `${hostname()}/another-boot/pid/1/1/nonce`);
@@ -47,7 +47,7 @@ test('a restore test’s folder from before a reboot is deleted, and that of a r
   expect(await withTestFolder({ parent, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
 });
 
-test('a restore test in another container counts as running until it has been silent for a long time', async () => {
+test('another container’s restore test folder is deleted only once its heartbeat is stale', async () => {
   const other = join(parent, 'ledgerhold-test-other');
   await mkdir(other);
   await writeFile(join(other, 'holder'), 'another-host/boot/pid/1/1/nonce');

@@ -4,7 +4,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-test('the integrity scan repairs a dump lost from the main vault, but only reports one lost off-site', async () => {
+test('the integrity scan recovers a lost dump from its off-site copy, but not the reverse', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   const { vault, keys } = fixture;
   const second = new MemoryVault();

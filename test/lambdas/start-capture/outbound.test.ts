@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { buildOutboundAllowlist, createCaptureHttp } from '../../../lambdas/start-capture/outbound.ts';
 import { parseAllowedUrl } from '../../../src/io/http-guard.ts';
 
-test('a Lambda calls the hosts that the config names, and private addresses only inside a private network', () => {
+test('a Lambda’s outbound allowlist permits private addresses only inside a VPC', () => {
   const hosts = ['wallet.internal', 'auth.example.com', 'scan.example.com'];
   const urls = hosts.map((host) => `https://${host}/path`);
   expect(buildOutboundAllowlist(urls)).toEqual({ origins: [], hosts });
@@ -11,7 +11,7 @@ test('a Lambda calls the hosts that the config names, and private addresses only
   expect(() => parseAllowedUrl('http://wallet.internal/api', buildOutboundAllowlist(urls, true))).toThrow();
 });
 
-test('a private address without `vpc` is refused before any call, and the remedy names `vpc`', async () => {
+test('a backup Lambda refuses to call a private IP address unless `vpc` is configured', async () => {
   const call = (url: string) => createCaptureHttp({}, [url], false, { resolve: async () => [loopback] })(url);
   const loopback = { address: '127.0.0.1', family: 4 };
   const remedy = expect.stringContaining('`vpc`');

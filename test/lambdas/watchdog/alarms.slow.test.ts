@@ -292,7 +292,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold')).toEqual([]);
   });
 
-  test.each(faults)('%s: the watchdog raises the alarms %j', async (_, expected, fault) => {
+  test.each(faults)('%s: the monitoring Lambda raises the alarms %j', async (_, expected, fault) => {
     await sealAt(4);
     await sealAt(8);
     await fault();
@@ -306,7 +306,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(raisedBy(metrics)).toEqual([...RPO, 'toy-1_SCHEDULE_SILENT'].sort());
   });
 
-  test('if the monitoring Lambda stops, its own alarm fires first, then all that need its metrics', () => {
+  test('if the monitoring Lambda stops, the alarms that treat missing data as breaching fire', () => {
     const absent = ofSets.filter(
       (name) =>
         getCloudWatchAlarmRule(name).missing === 'breaching' &&

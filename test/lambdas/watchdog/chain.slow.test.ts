@@ -190,7 +190,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
 ];
 
 describe('the watchdog over a chain', () => {
-  test.each(faults)('%s: the watchdog raises the alarms %j', async (_, expected, act) => {
+  test.each(faults)('%s: the monitoring Lambda raises the alarms %j', async (_, expected, act) => {
     await act();
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());

@@ -91,7 +91,7 @@ const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
 const SLOT = '2026-11-01T08:00:00Z';
 
 describe('one watchdog run', () => {
-  test('the monitoring Lambda measures data age from a backup’s start, and reports what is unknown', async () => {
+  test('the monitoring Lambda measures the RPO from the start of the last backup', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = fixture(vault);
@@ -118,7 +118,7 @@ describe('one watchdog run', () => {
     ['America/New_York', '2026-03-08T08:00:00Z'],
     ['America/New_York', '2026-11-01T09:00:00Z'],
   ])(
-    'the watchdog follows wall-clock time on the day of a clock change: in %s a run was due at %s',
+    'missed-backup monitoring handles daylight saving changes (%s, backup due at %s)',
     async (timeZone, slot) => {
       const node = WatchedNode.parse({ ...watched('toy-1'), timeZone });
       const input = { network, snapshots: false, ofNetwork: true, nodes: [node], keys: [] };

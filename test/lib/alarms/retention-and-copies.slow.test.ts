@@ -104,7 +104,7 @@ describe('RETENTION_FAILED', () => {
     expect(logLines).toEqual([]);
   });
 
-  test('RETENTION_FAILED is raised by a node whose manifests do not verify, though the workflow continues', async () => {
+  test('the RETENTION_FAILED alarm fires if one of a node’s backup manifests is missing', async () => {
     vault.objects.delete('sets/toy-1/manifests/00000002.json');
     const points = await retained();
     expect(points).toHaveLength(1);
@@ -153,11 +153,11 @@ describe('RETENTION_SILENT', () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
   });
 
-  test('RETENTION_SILENT is raised by a schedule that starts nothing', async () => {
+  test('the RETENTION_SILENT alarm fires if the retention workflow never runs', async () => {
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, undefined))).toBe('ALARM');
   });
 
-  test('RETENTION_SILENT is raised by a vault whose nodes cannot be listed', async () => {
+  test('the RETENTION_SILENT alarm fires if listing the backed-up nodes keeps failing', async () => {
     const unlisted = new Unlisted();
     expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(unlisted, unlisted))).toBe('ALARM');
   });

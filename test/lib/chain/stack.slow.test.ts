@@ -76,7 +76,7 @@ describe('a chain on AWS', () => {
     [1, false],
     [4, true],
   ])(
-    'EventBridge fires hourly, and a Lambda gets the chain’s schedule (%i backups a day, enabled: %s)',
+    'a chain’s EventBridge schedule is always hourly (%i backups a day, enabled: %s)',
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {
@@ -194,7 +194,7 @@ describe('the roles of a chain', () => {
     ['PlanRanges', 's3:PutObject', 'acme/chain/consortium/a-block-0-9.rlp', false],
     ['SealChain', 's3:PutObject', 'acme/chain/consortium/manifests/00000001.json', true],
     ['SealChain', 's3:DeleteObject', 'acme/chain/consortium/manifests/00000001.json', false],
-  ])('the role of %s: %s on %s is allowed: %s', async (step, action, key, allowed) => {
+  ])('IAM role of chain backup step %s: %s on %s is allowed: %s', async (step, action, key, allowed) => {
     expect(await may({ role: `Chain/Steps/${step}`, action, resource: `${vault}/${key}`, context: once })).toBe(
       allowed,
     );

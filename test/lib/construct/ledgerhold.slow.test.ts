@@ -201,7 +201,7 @@ describe('with resources that the app defines', () => {
     });
   });
 
-  test('dump tasks are deployed with the age recipients', () => {
+  test('Fargate dump tasks get the age public keys for encryption', () => {
     const Environment = Match.arrayWith([{ Name: 'ENVELOPE_RECIPIENTS', Value: recipient }]);
     template.hasResourceProperties('AWS::ECS::TaskDefinition', { ContainerDefinitions: [{ Environment }] });
   });
@@ -228,7 +228,7 @@ describe('with resources that the app defines', () => {
     expect(listDecryptableKeys(/Watchdog/)).toEqual(['<OwnKey>']);
   });
 
-  test('the CDK construct opens the user’s database to dump tasks, and its KMS key to the off-site account', () => {
+  test('the CDK construct adds the access that backups need to the user’s database and KMS key', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroupIngress', {
       Description: 'Ledgerhold backs up validator-1',
     });
@@ -540,7 +540,7 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
     },
     /has the network acme twice/,
   ],
-])('%s is refused with a remedy', (_, getProps, message) => {
+])('the CDK construct rejects %s as invalid props', (_, getProps, message) => {
   const stack = createStack();
   const props = { network: 'acme', nodes: [createNode(stack)], ...getProps(stack) } as LedgerholdProps;
   expect(() => new Ledgerhold(stack, 'Backup', props)).toThrow(

@@ -247,7 +247,7 @@ describe('IAM, with the policies of both accounts', () => {
     },
   );
 
-  test('the IAM role that copies RDS snapshots may write only each copy’s location to the off-site bucket, once', async () => {
+  test('the snapshot copy role’s off-site S3 writes are limited to new snapshot metadata', async () => {
     const own = policyOf(listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
     const copy = { principal: COPIER, policy: own, key: 'sets/one/runs/slot/1/copies/participant.json' };
     expect(await may('s3:PutObject', once, copy)).toBe(true);
@@ -268,13 +268,13 @@ describe('IAM, with the policies of both accounts', () => {
     expect(await may('s3:PutObject', once, OTHER)).toBe(false);
   });
 
-  test('the off-site bucket’s policy grants the copy role nothing that its own account does not allow', async () => {
+  test('the off-site bucket’s policy alone does not give the copy role read access', async () => {
     expect(await may('s3:GetObject', {}, { principal: ROLE, policy: policyOf([]) })).toBe(false);
   });
 });
 
 describe('the workflow that copies to the second vault', () => {
-  test('the deployed off-site copy workflow matches the build, and is valid States Language', () => {
+  test('the off-site copy state machine matches the ASL file shipped in the package', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
     expect(extractDefinitionWithStepNames(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
@@ -299,7 +299,7 @@ describe('SECOND_VAULT_BEHIND', () => {
     .map(({ Properties }) => Properties as AlarmProperties)
     .filter(({ AlarmName }) => AlarmName === 'ledgerhold-acme_SECOND_VAULT_BEHIND');
 
-  test('SECOND_VAULT_BEHIND uses the state machine’s own AWS metrics, per hour', () => {
+  test('the alarm for lagging off-site copies counts successful copy executions per hour', () => {
     expect(alarm).toMatchObject({ Namespace: 'AWS/States', MetricName: 'ExecutionsSucceeded', Period: 3600 });
     expect(flattenIntrinsics(alarm?.Dimensions)).toEqual([
       { Name: 'StateMachineArn', Value: expect.stringMatching(/SecondVaultWorkflow/) },

@@ -114,7 +114,7 @@ describe('the isolated VPC of restore tests', () => {
     }
   });
 
-  test('the restore tests’ VPC lets one Lambda call the databases, and nothing else in or out', () => {
+  test('restore tests’ security groups allow only PostgreSQL traffic from one Lambda', () => {
     const groups = Object.entries(template.findResources('AWS::EC2::SecurityGroup'));
     expect(groups).toHaveLength(2);
     const [id, reader] = groups.find(([, { Properties }]) => Properties.SecurityGroupIngress === undefined) ?? [];

@@ -81,7 +81,7 @@ describe('the API of members on AWS', () => {
     ).toBe(true);
   });
 
-  test('the members’ API leaves the account’s logging role alone, and needs none', () => {
+  test('the members’ API does not set API Gateway’s account-wide logging role', () => {
     template.resourceCountIs('AWS::ApiGateway::Account', 0);
     template.hasResourceProperties('AWS::ApiGateway::Stage', {
       AccessLogSetting: Match.absent(),
@@ -166,12 +166,12 @@ describe('the policy of the API', () => {
     ['999999999999', 'v1/GET/nodes/consortium/backup', false],
     [ACCOUNT, 'v1/PATCH/nodes/consortium/backup', true],
     [ACCOUNT, 'v1/GET/members/bank-a', true],
-  ])('the API’s policy lets account %s call %s: %s', async (account, call, allowed) => {
+  ])('the members’ API policy lets account %s call %s: %s', async (account, call, allowed) => {
     expect(await may(account, call)).toBe(allowed);
   });
 
   test.each(['222222222222', ACCOUNT])(
-    'the API’s policy admits nobody from %s whom that account does not allow',
+    'the members’ API denies callers from account %s who lack IAM permission',
     async (account) => {
       for (const path of ['members/bank-a', 'nodes/consortium/backup']) {
         expect(await may(account, `v1/GET/${path}`, { own: [] })).toBe(false);
@@ -179,7 +179,7 @@ describe('the policy of the API', () => {
     },
   );
 
-  test('the API’s policy admits no unsigned request, whatever a method says', async () => {
+  test('the members’ API resource policy denies unsigned requests', async () => {
     expect(await may('222222222222', 'v1/GET/members/bank-a', { signed: false })).toBe(false);
   });
 });
@@ -236,11 +236,11 @@ describe('the role of the API’s Lambda', () => {
     ['kms:Sign', key('SigningKey'), {}, false],
     ['sts:AssumeRole', `arn:aws:iam::${ACCOUNT}:role/ledgerhold-acme-delivery`, {}, false],
     ['secretsmanager:GetSecretValue', `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:a-AbCdEf`, {}, false],
-  ])('for the API’s Lambda, %s on %s (%j) is %s', async (action, resource, context, allowed) => {
+  ])('IAM role of the members’ API: %s on %s (%j) is allowed: %s', async (action, resource, context, allowed) => {
     expect(await iam({ role: 'MemberApi/Answer', action, resource, context })).toBe(allowed);
   });
 
-  test('the API’s Lambda gets no access to someone else’s bucket of the same name', async () => {
+  test('the members’ API cannot write to a same-named bucket in another AWS account', async () => {
     const call = { role: 'MemberApi/Answer', action: 's3:PutObject', resource: `${vault}members/a/00000001.json` };
     expect(await iam({ ...call, context: once, account: '999999999999' })).toBe(false);
   });

@@ -68,7 +68,7 @@ describe('a member’s bucket', () => {
     expect(JSON.stringify(buildMemberCloudFormation(cut))).toContain(`"ledgerhold-${'n'.repeat(20)}"`);
   });
 
-  test('the member bucket construct provides the statement that an existing key’s policy needs', () => {
+  test('a consortium member’s bucket construct exposes a policy statement for its KMS key', () => {
     const { keyStatement } = new MemberBucket(new Stack(), 'Destination', { ...plain, key: KEY });
     expect(keyStatement.toStatementJson()).toMatchObject({ Action: ['kms:GenerateDataKey', 'kms:Decrypt'] });
   });
@@ -83,7 +83,7 @@ describe('a member’s bucket', () => {
     expect(synth((stack) => new MemberBucket(stack, 'Destination', props))).not.toThrow();
   });
 
-  test('control: cdk-nag rejects a plain S3 bucket in place of a consortium member’s bucket construct', () => {
+  test('the cdk-nag check of members’ buckets fails on an unhardened S3 bucket', () => {
     expect(synth((stack) => new Bucket(stack, 'Destination'))).toThrow('AwsSolutions-S10');
   });
 });

@@ -53,7 +53,7 @@ test('checking 10,000 consortium members with the longest names fits into one St
   expect(events).toBeLessThan(EVENTS);
 });
 
-test('uploading 10,000 files to a member fits into one Step Functions execution, even in small rounds', async () => {
+test('uploading 10,000 files to a consortium member stays within Step Functions’ limits', async () => {
   // As long as one execution may take: 160 turns of nine minutes, 63 files a turn.
   const definition = loadBuiltWorkflow('member-delivery');
   const turns = Math.ceil(definition.TimeoutSeconds / TURN_SECONDS);

@@ -209,10 +209,10 @@ describe('permissions of the deliveries', () => {
   ];
   const judge = ([role, action, resource, rest]: Case) => iam({ role, action, resource, ...rest });
 
-  test.each(ALLOWED)('%s may %s on %s', async (...each) => {
+  test.each(ALLOWED)('uploads to members: IAM role %s is allowed %s on %s', async (...each) => {
     expect(await judge(each)).toBe(true);
   });
-  test.each(DENIED)('%s may not %s on %s', async (...each) => {
+  test.each(DENIED)('uploads to members: IAM role %s is denied %s on %s', async (...each) => {
     expect(await judge(each)).toBe(false);
   });
 

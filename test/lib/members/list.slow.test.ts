@@ -91,7 +91,7 @@ describe('a Lambda that uses the member list', () => {
     for (const { members = all, off = [] } of lists) expect([members, off]).toEqual([all, []]);
   });
 
-  test('the API serves the first and last consortium member of a long list, each only from its own account', async () => {
+  test('in a large consortium, the members’ API authorizes each member by its AWS account', async () => {
     const s3 = await startFaultyS3();
     const asset = listed().find(([, list]) => 'chains' in list)?.[0] ?? '';
     const ask = (n: number, of: number) => buildApiEvent({ account: accountOf(of) }, 'GET', `/members/${idOf(n)}`);

@@ -152,7 +152,7 @@ describe('the backup workflow', () => {
 describe('a briefly unreachable vault', () => {
   const away = () => new VaultUnavailable('it does not answer', 'Wait.');
   test.each(['claim exec-1', 'start app', 'poll app', 'finish app', 'seal', 'promote'])(
-    'a briefly unreachable vault is retried by %s',
+    'backup step "%s" is retried if the vault is briefly unreachable',
     async (at) => {
       const { calls, run } = backup(failing(at, away(), 1));
       await run();
@@ -173,7 +173,7 @@ describe('a service that is throttled', () => {
     ['promote', secrets],
     ['start identities', kms],
     ['seal', kms],
-  ])('a throttled service is retried by %s: %s', async (at, error) => {
+  ])('backup step "%s" is retried when AWS throttles it: %s', async (at, error) => {
     const { calls, run } = backup(failing(at, error, 1));
     await run();
     expect(calls.filter((call) => call === at)).toHaveLength(2);
@@ -191,7 +191,7 @@ describe('a failure in the backup workflow', () => {
     ['promote', new PromotionOvertaken('a secret', 'a version')],
   ];
 
-  test.each(faults)('a failure of %s is recorded once, and fails the run with the same error', async (at, error) => {
+  test.each(faults)('an error in backup step "%s" is recorded once and fails the workflow', async (at, error) => {
     const { calls, failures, run } = backup(failing(at, error));
     await expect(run()).rejects.toBe(error);
     expect(calls.filter((call) => call === at)).toHaveLength(1);

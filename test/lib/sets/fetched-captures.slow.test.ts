@@ -44,7 +44,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
         .flatMap(({ Action }) => [Action].flat().map((action) => `${/Steps(\w+?)Role/.exec(id)?.[1]} ${action}`)),
     );
 
-  test('the stack lets only one function read the node’s password, from inside the private network', () => {
+  test('only one Lambda, inside the VPC, may read a node’s RPC password', () => {
     expect(rightsTo(ARN)).toEqual(['StartCapture secretsmanager:GetSecretValue']);
     const [[, lambda] = []] = Object.entries(template.findResources('AWS::Lambda::Function')).filter(([id]) =>
       id.includes('StartCapture'),

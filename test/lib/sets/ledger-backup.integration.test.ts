@@ -47,7 +47,7 @@ beforeAll(() => {
 });
 
 describe('the backup state machine', () => {
-  test('the deployed backup workflow matches the build, whatever the config', () => {
+  test('the backup workflow has the same definition on AWS and in the CLI', () => {
     const deployed = extractDefinitionWithStepNames(backup.workflow.stateMachine, backup.steps.all);
     expect({ hint: 'if not: node --run build', definition: loadBuiltWorkflow('backup') }).toMatchObject({
       definition: deployed,
@@ -244,7 +244,7 @@ describe('the vault’s bucket', () => {
   });
 });
 
-test('cdk-nag has only acknowledged findings, and reports new ones', () => {
+test('the backup stack passes cdk-nag, but not with an added s3:* permission', () => {
   const synth = (spoil: (steps: LedgerBackup['steps']) => void) => {
     const { app, backup: other } = deployment();
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));

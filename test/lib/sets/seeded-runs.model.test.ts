@@ -165,7 +165,7 @@ async function heal(fixture: SeededFixture, slot: string) {
   expect(await holdLaws(fixture)).toBe(2);
 }
 
-test('whatever fails, snapshots are taken in order and every backup is complete', async () => {
+test('under random fault injection, finished RDS backups are complete and correctly ordered', async () => {
   for (const seed of seeds) {
     try {
       await live(seed);

@@ -88,7 +88,7 @@ describe('a chain file that is copied from the vault’s folder', () => {
     }
   });
 
-  test('a backup file that changes in the vault is not copied to any further member', async () => {
+  test('a backup file is rechecked for tampering for each consortium member it is copied to', async () => {
     const { another, provide, cleanup, ...one } = await besideAVault();
     await provide(item.key, sealed);
     expect(await put(one)).toEqual({ outcome: 'written' });
@@ -186,7 +186,7 @@ describe('a folder that is changed after its check', () => {
     await cleanup();
   });
 
-  test('checking a member’s folder detects that it is no longer writable, even if the test file exists', async () => {
+  test('a consortium member’s backup folder that is no longer writable is reported', async () => {
     const { path, open, cleanup } = await fixture();
     const unfinished = join(path, 'ledgerhold/acme/bank-a/.ledgerhold-tmp');
     await rm(unfinished, { recursive: true });
@@ -223,7 +223,7 @@ describe('a folder that is changed after its check', () => {
   });
 });
 
-test('a consortium member’s full disk is reported as its problem, and other write errors are passed on', () => {
+test('a disk-full error while copying to a consortium member names that member’s folder', () => {
   const refused = (code: string) =>
     new VaultUnavailable('v', 'shorten `retention`', { cause: Object.assign(new Error(code), { code }) });
   for (const code of ['ENOSPC', 'EDQUOT']) {

@@ -64,7 +64,7 @@ describe('the users of a participant', () => {
     expect(users).toHaveLength(24);
   });
 
-  test.each([429, 503])('a participant’s users are read although the participant answers %s twice', async (status) => {
+  test.each([429, 503])('reading a Canton participant’s users is retried after HTTP %s', async (status) => {
     let left = 2;
     const server = await start({
       fault: (_, path) => {

@@ -116,7 +116,7 @@ describe('a participant restored to a time before its users were created', () =>
   });
   afterEach(async () => fresh[Symbol.asyncDispose]());
 
-  test('a dry run of restoring users shows missing users and rights removed since, and changes nothing', async () => {
+  test('a dry run of restoring Canton users lists the differences and changes nothing', async () => {
     const { stdout } = await cli(...usersRestore('--dry-run'));
     expect(stdout).toContain(`  - user bob@example.com: CanActAs ${bob}, ParticipantAdmin\n`);
     expect(stdout).toContain(`  - right of user alice: CanActAs ${alice}\n`);
@@ -205,7 +205,7 @@ describe('the deduplication of a restored participant', () => {
     participant.state.namesAll = false;
   });
 
-  test('a restored participant may take commands once synchronizer time passes its stop time plus a margin', async () => {
+  test('`restore await-dedup` succeeds once synchronizer time is safely past the node’s shutdown', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
@@ -226,7 +226,7 @@ describe('the deduplication of a restored participant', () => {
     expect(stderr).toContain(`${old}: the participant is not connected to it`);
   });
 
-  test('the wait for safe command deduplication after a restore shows only the time not yet reached', async () => {
+  test('`restore await-dedup` includes `--tolerance` in the target time that it prints', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     let interrupt = () => {};
     const ended = await runCli([...awaiting, '--tolerance', '2 minutes'], {
@@ -243,7 +243,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
   });
 
-  test('whether command deduplication is safe after a restore is reported as unknown before Canton 3.6', async () => {
+  test('`restore await-dedup` reports an unknown result before Canton 3.6', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);

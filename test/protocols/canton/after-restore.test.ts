@@ -8,7 +8,7 @@ const current = 'sync::1220aa::35-1';
 const other = 'other::1220bb::34-4';
 
 describe('an upgrade of a synchronizer', () => {
-  test('a synchronizer upgrade is reported if the backup knows only the earlier synchronizer', () => {
+  test('a Canton restore reports a synchronizer upgrade made since the backup', () => {
     expect(describeSynchronizerUpgradeSinceSet([old, other], [old, current, other])).toContain(
       `from ${old} to ${current}`,
     );

@@ -99,7 +99,7 @@ describe('detecting a database’s role', () => {
     });
   });
 
-  test('an app database with unrecognized tables has an unknown role', () => {
+  test('a Canton app’s ledger offset is unknown if its database has no offsets table', () => {
     expect(read('app', {})).toEqual({ status: 'unknown', reason: 'no schema has a table store_last_ingested_offsets' });
   });
 });
@@ -144,7 +144,7 @@ describe('a Canton node’s ledger position', () => {
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
-  test('the backup order cannot be verified if a synchronizer is unnamed or ambiguous', () => {
+  test('Canton dump order cannot be verified if a synchronizer id is missing or duplicated', () => {
     const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
     const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
     const unclear = (facts: Facts, reason: string) =>
@@ -160,7 +160,7 @@ describe('a Canton node’s ledger position', () => {
     });
   });
 
-  test('a non-numeric Canton offset is reported, and so are two schemas that disagree', () => {
+  test('a participant’s ledger offset is unknown if it is non-numeric or differs between schemas', () => {
     expect(read('participant', buildLedgerFacts('12e3'))).toMatchObject({
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',

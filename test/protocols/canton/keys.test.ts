@@ -18,7 +18,7 @@ test('a Canton node’s key list covers those in its database, encrypted or not,
   });
 });
 
-test('a non-Canton database has no keys, and a partly unreadable database has unknown keys', () => {
+test('listing a Canton node’s keys fails if the key table has too many rows to read', () => {
   expect(readPrivateAndKmsKeyIds({ common_crypto_private_keys: [] })).toBeUndefined();
   const long = { common_crypto_private_keys: [{ schema: 'public', status: 'too-many-rows' } as const] };
   expect(() => readPrivateAndKmsKeyIds(long)).toThrow('too many rows');

@@ -31,7 +31,7 @@ interface Recorded {
 whenRecorded(
   `recorded dumps of a Canton network${fixtures === undefined ? ' (LEDGERHOLD_FIXTURES is not set)' : ''}`,
   () => {
-    test.each(['a', 'b'])('the real Canton backup %s has the expected offsets and verdict', async (set) => {
+    test.each(['a', 'b'])('ledger offsets are read correctly from the dumps of real Canton backup %s', async (set) => {
       const recorded: Recorded = JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'))[set];
       const readings = await Promise.all(CANTON_ROLES.map((role) => readingOf(set, role)));
       const values = readings.map(({ reading }) => reading.counters.map(({ name, value }) => [name, value]));
@@ -59,13 +59,13 @@ whenRecorded(
       expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });
 
-    test('an empty Splice database is unverified as a validator app’s, and refused as a participant’s', async () => {
+    test('an empty Splice database passes verification neither as validator app nor as participant', async () => {
       const facts = await factsOf('validator-splice-0.4.15-EMPTY.dump', splice);
       expect(splice.positions.read('validator-app', facts)).toMatchObject({ status: 'unknown' });
       expect(splice.positions.read('participant', facts)).toMatchObject({ status: 'refused' });
     });
 
-    test('a Canton participant’s dump can also be read as a Splice validator’s participant', async () => {
+    test('Splice backups can read the ledger offset from a plain Canton participant’s dump', async () => {
       const facts = await factsOf('a-participant.dump', splice);
       expect(splice.positions.read('participant', facts)).toMatchObject({
         status: 'known',

@@ -59,7 +59,7 @@ describe('a validator app’s dump', () => {
         'store_descriptors.descriptor': descriptor(id),
       }),
     ],
-  ])('an app’s dump verifies only with the participant named in %s', (_, naming) => {
+  ])('a Splice app’s dump must belong to the participant named in %s', (_, naming) => {
     const judgeApp = (id: string) =>
       judgeReadings(splice, read('validator-app', app(200n, naming(id)), splice), participant);
     expect(judgeApp(VALIDATOR_ID).status).toBe('proven');
@@ -70,7 +70,7 @@ describe('a validator app’s dump', () => {
     });
   });
 
-  test('an app’s dump is compared only with its own participant’s dump', () => {
+  test('a Canton app’s ledger offset is checked only against its own participant’s', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
     const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
@@ -80,7 +80,7 @@ describe('a validator app’s dump', () => {
     expect(judgeAsDumps(own, behind)).toMatchObject({ status: 'violated', findings: [{ code: 'OTHER_PARTICIPANT' }] });
   });
 
-  test('an app can continue from its participant’s last pruned offset, but not from an earlier one', () => {
+  test('a Canton app’s dump does not verify if its participant has pruned past the app’s offset', () => {
     const bound = {
       'lapi_parameters.participant_pruned_up_to_inclusive': buildRows({ participant_pruned_up_to_inclusive: '400' }),
     };
@@ -124,13 +124,13 @@ describe('the recorded sequencer', () => {
     });
   });
 
-  test('a participant dump older than the sequencer’s pruning needs another sequencer that has the events', () => {
+  test('a participant dump verifies only if some sequencer has not pruned the events it needs', () => {
     expect(judgeReadings(canton, participant, prunedTo(newest - 1n)).status).toBe('proven');
     expect(judgeReadings(canton, participant, prunedTo(newest)).status).toBe('unknown');
     expect(judgeReadings(canton, participant, prunedTo(newest), prunedTo(1n)).status).toBe('proven');
   });
 
-  test('a sequencer dump matches backup metadata that lists no synchronizer members, but not different ones', () => {
+  test('a sequencer dump’s member list must match the backup metadata, if one was recorded', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
     expect(matchesRecordedReading(positions, now)).toBe(true);

@@ -7,7 +7,7 @@ const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
   (await buildStopAndStartSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
 
 test.each(['canton', 'splice', 'splice-sv'])(
-  'the restore steps add a %s participant’s newer keys and packages before it connects',
+  'a %s participant’s restore instructions re-add keys and DARs before reconnecting',
   async (name) => {
     const changes = { keys: ['1220ab'], packages: ['0123456789ab', '8541ef08471b=bonds-1.2.0'], keyChanges: 2 };
     expect(await listSteps(name, { component: 'bank', role: 'participant', changes })).toEqual(
@@ -24,7 +24,7 @@ test.each(['canton', 'splice', 'splice-sv'])(
   },
 );
 
-test('restore instructions tell a mediator, but not an app, to repeat its key changes', async () => {
+test('a Canton mediator’s restore instructions include redoing key rotations', async () => {
   const mediator = (await listSteps('canton', { component: 'mediator', role: 'mediator' })).join('\n');
   expect(mediator).toMatch(/^# start the node.*remove_key/s);
   expect(mediator).not.toContain('DAR');

@@ -138,7 +138,7 @@ describe('a file of blocks', () => {
     expect(verify(...blocks)).toMatchObject({ blocks: 2, unchecked: 2, problems: [] });
   });
 
-  test('verifying a file of another chain lists its first problems, and counts the rest', () => {
+  test('block file verification lists the first 16 problems and counts the rest', () => {
     const { problems, moreProblems } = verify(...Array.from({ length: 30 }, () => chain.blocks[1] ?? file));
     expect([problems.length, moreProblems]).toEqual([16, 13]);
   });
@@ -178,7 +178,7 @@ describe('a chain of the Istanbul family', () => {
     }
   });
 
-  test('a QBFT header with a four-byte round is recognized from the next block', async () => {
+  test('a QBFT chain verifies even if a header has a four-byte round number', async () => {
     const { blocks } = await buildToyChain([
       {},
       { seal: buildQbftSeal(Uint8Array.of(1, 0, 0, 0)) },
@@ -187,7 +187,7 @@ describe('a chain of the Istanbul family', () => {
     expect(verify(...blocks)).toMatchObject({ problems: [], rules: { keccak: 1, qbft: 2 } });
   });
 
-  test('a block’s verification is unknown if its header’s extra data has an unknown format', async () => {
+  test('a block’s hash cannot be verified if its extraData has an unknown format', async () => {
     const strange = { ...buildQbftSeal(), extra: RLP.encode([new Uint8Array(32), [], [], 1, [], 6]) };
     const { blocks } = await buildToyChain([{}, { seal: strange }, {}]);
     expect(verify(...blocks).problems).toMatchObject([{ error: 'HashRuleUnclear', block: 2 }]);
@@ -213,7 +213,7 @@ describe('one flipped bit in a chain file', () => {
   }
 
   test.each([['keccak', undefined] as const, ...SEALS])(
-    'a changed byte in a chain of %s is found, except in the round, signatures and last header',
+    'verifying a %s chain detects a flipped bit in any data covered by the hash chain',
     async (_rule, seal) => {
       const seals = BLOCKS.map((_, n) => (n === 0 ? undefined : seal?.(n)));
       const { blocks } = await buildToyChain(
@@ -240,7 +240,7 @@ describe('one flipped bit in a chain file', () => {
     expect(problems).toMatchObject([{ error: 'BlockDamaged', text: 'field 13 of its header is a list', block: 1 }]);
   });
 
-  test('a changed byte in a commit signature does not break the hash chain, since validators store different ones', async () => {
+  test('a corrupt QBFT commit signature does not break the hash chain', async () => {
     const seal = buildQbftSeal();
     const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) + seal.extra.length - 10;

@@ -48,7 +48,7 @@ function encodeHeaderRecord(extraBytes: number): Buffer {
   return record;
 }
 
-test('an era archive is refused when its headers without a body would fill the memory', async () => {
+test('an era archive with too many headers lacking a block body is refused', async () => {
   const record = encodeHeaderRecord(64_000);
   async function* read() {
     yield Buffer.from('6532000000000000', 'hex');

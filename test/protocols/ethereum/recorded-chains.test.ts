@@ -32,7 +32,7 @@ function blocksOf(file: string): { number: number; header: Uint8Array; hash: str
 
 describeWithRecordings('recorded chains', () => {
   test.each(RECORDED_CHAINS)(
-    'the recorded chain $file verifies completely',
+    'the real chain export $file passes verification',
     async ({ file, first, last, head, rules }) => {
       const report = await verifyChainFile(getRecordingPath(file), { rule: 'auto', keccak });
       expect(report).toMatchObject({ blocks: last - first + 1, unchecked: 0, problems: [], moreProblems: 0 });
@@ -63,7 +63,7 @@ describeWithRecordings('recorded chains', () => {
     expect(ours.slice(0, theirs.length)).toEqual(theirs.slice(0, ours.length));
   });
 
-  test.each(['ibft', 'qbft'])('two validators’ files of one %s chain differ in bytes and not in hashes', (chain) => {
+  test.each(['ibft', 'qbft'])('two validators’ exports of one %s chain differ, but have the same block hashes', (chain) => {
     const [one, other] = [0, 1].map((node) => `private-chains/${chain}/chain-node${node}.rlp`) as [string, string];
     expect(readFileSync(getRecordingPath(one)).equals(readFileSync(getRecordingPath(other)))).toBe(false);
     expect(blocksOf(one).map(({ hash }) => hash)).toEqual(blocksOf(other).map(({ hash }) => hash));

@@ -163,7 +163,7 @@ nodes:
     }
   });
 
-  test('if anyone may connect to the chain, the operator must confirm that the old node is stopped', async () => {
+  test('a MultiChain restore with `anyone-can-connect` needs confirmation that the old node is down', async () => {
     Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
     await all();
     expect(await apply('--fenced')).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
@@ -254,7 +254,7 @@ nodes:
     await stop(twin);
   });
 
-  test('a restore continues if the old node is paused and none of its addresses may send', async () => {
+  test('a MultiChain restore is allowed if the old node is paused and has no send permission', async () => {
     await all();
     master?.answer('pause', 'incoming,mining');
     expect(await apply()).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
@@ -270,7 +270,7 @@ nodes:
     });
   });
 
-  test('a restore records the operator’s word that the old node is stopped if it cannot check', async () => {
+  test('a MultiChain restore records who confirmed that the old node is stopped', async () => {
     await stop(master);
     expect(await apply()).toMatchObject({
       code: 'FENCE_MISSING',
@@ -305,7 +305,7 @@ nodes:
     expect(replica?.wallet.size).toBe(1);
   });
 
-  test('a second MultiChain restore detects the node that already got the same keys', async () => {
+  test('restoring MultiChain keys to a second node is refused while the first one runs', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });

@@ -46,7 +46,7 @@ describe('the address of a key', () => {
 });
 
 describe('backing up a wallet', () => {
-  test('a wallet backup repeats until no new address appears', async () => {
+  test('a wallet backup includes addresses created while it runs', async () => {
     const network = makeNetwork(8);
     const [watched, ...late] = [0, 1, 2].map(() => deriveKey(randomBytes(32), network.chain.parameters));
     if (watched === undefined) throw new Error('no key');
@@ -141,7 +141,7 @@ describe('backing up a wallet', () => {
     expect(node.answer('getwalletinfo')).toEqual(before);
   });
 
-  test('a wallet backup unlocks even a damaged encrypted wallet, and leaves an unlocked one alone', async () => {
+  test('a backup relocks an encrypted MultiChain wallet only if it was locked before', async () => {
     await using node = await startOwner(makeNetwork(2), { passphrase: password, isDamaged: true });
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     expect((await capture(node, more)).keys).toHaveLength(2);
@@ -362,7 +362,7 @@ describe('restoring a wallet’s keys', () => {
   });
 
   test.each([42, 50])(
-    'a key restore is refused at block 45 if a surviving node has a fork of %d blocks',
+    'a MultiChain key restore is refused if a peer is on a fork (height %d)',
     async (height) => {
       const network = makeNetwork(1);
       const bytes = await captured(network);
@@ -376,7 +376,7 @@ describe('restoring a wallet’s keys', () => {
     },
   );
 
-  test('a key restore warns if a longer chain may exist, or if keys would end up unencrypted', async () => {
+  test('a MultiChain key restore warns if the target node has no peers or no wallet encryption', async () => {
     const network = makeNetwork(1);
     network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
     const more = { walletPassphrase: { env: 'PASSWORD' } };
@@ -401,7 +401,7 @@ describe('restoring a wallet’s keys', () => {
     ['mine', [{}], false],
     ['send', [], false],
   ])(
-    'a key restore with permission %s and peers %j leaves mining paused: %s',
+    'a MultiChain restore pauses a miner without usable peers (%s, peers %j, paused: %s)',
     async (type, getpeerinfo, miningpaused) => {
       const network = makeNetwork(1);
       network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type }));

@@ -107,7 +107,7 @@ describe('the hash of a BFT header', () => {
     expect(hashBy(encoded)).toBe(plain([...kept, Uint8Array.of(), []]));
   });
 
-  test('a genesis header is hashed as it is before validator signatures are stripped', () => {
+  test('plain Keccak is tried before the BFT hashing schemes for a genesis header', () => {
     expect(rules(header({ extra: RLP.encode([...kept, zeros(4), []]) }))).toEqual(['keccak', 'ibft2', 'qbft']);
   });
 

@@ -81,7 +81,7 @@ describe('a block rebuilt from its JSON', () => {
     expect(() => rebuild(json, [ommers[0], { ...ommers[1], timestamp: '0x5' }])).toThrow('its ommers hash is');
   });
 
-  test('rebuilding a block derives a signature’s parity from v if nothing else is given', async () => {
+  test('a JSON-RPC transaction without `yParity` is encoded to RLP using its `v`', async () => {
     const { bytes, json } = await oneOf({ transactions: [typed(2, [...FEES, ...SIGNED])] });
     const [{ yParity: _, ...shown } = {}] = json['transactions'] as Record<string, unknown>[];
     expect(rebuild({ ...json, transactions: [shown] }, [])).toEqual(Uint8Array.from(bytes));
@@ -142,7 +142,7 @@ describe('RLP that is written', () => {
 });
 
 describeWithRecordings('recorded chains', () => {
-  test.each(RECORDED_CHAINS)('every block of $file is rebuilt from its JSON', async ({ file, first, last }) => {
+  test.each(RECORDED_CHAINS)('every block of $file survives a round trip from RLP to JSON and back', async ({ file, first, last }) => {
     const blocks: Uint8Array[] = [];
     const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
     cutter.push(readFileSync(getRecordingPath(file)));

@@ -34,7 +34,7 @@ const one = fc.oneof(
 );
 
 describe('the root of a list', () => {
-  test('the root hash of a list matches EthereumJS’s trie, for items of any size', async () => {
+  test('the Merkle Patricia trie root matches EthereumJS’s for items of any size', async () => {
     const items = fc.array(one, { maxLength: 40, size: 'max' });
     await fc.assert(
       fc.asyncProperty(items, async (list) => expect(ourRoot(list)).toEqual(await computeReferenceListRoot(list))),
@@ -43,14 +43,14 @@ describe('the root of a list', () => {
   });
 
   test.each([0, 1, 2, 16, 17, 127, 128, 129, 255, 256, 257, 300, 4200])(
-    'the root hash of a list of %i items matches EthereumJS’s',
+    'the Merkle Patricia trie root of %i items matches EthereumJS’s',
     async (count) => {
       const list = Array.from({ length: count }, (_, n) => Uint8Array.of(2, n & 255, n >> 8, 1, 2, 3, 4));
       expect(Buffer.from(ourRoot(list))).toEqual(Buffer.from(await computeReferenceListRoot(list)));
     },
   );
 
-  test('computing the root hash of a list with an empty item fails', () => {
+  test('computing a Merkle Patricia trie root fails on an empty item', () => {
     expect(() => ourRoot([Uint8Array.of()])).toThrow(BlockDamaged);
   });
 });
@@ -71,7 +71,7 @@ describe('the keys of a list', () => {
     },
   );
 
-  test('a list’s trie keys are generated in ascending order, and none is left out', () => {
+  test('transaction indexes are enumerated in the order of their trie keys', () => {
     for (const count of [1, 2, 127, 128, 129, 300]) {
       const order = Array.from({ length: count }, (_, position) => toItemIndexFromKeyOrder(position, count));
       expect(order.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, n) => n));

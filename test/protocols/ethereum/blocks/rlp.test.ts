@@ -17,7 +17,7 @@ const { item } = fc.letrec<{ item: Input }>((tie) => ({
 }));
 
 describe('an item of RLP', () => {
-  test('an RLP item’s boundaries match another encoder’s', () => {
+  test('the RLP parser finds the length of any item encoded by EthereumJS', () => {
     fc.assert(
       fc.property(item, fc.uint8Array({ maxLength: 3 }), (value, after) => {
         const encoded = RLP.encode(value);
@@ -68,7 +68,7 @@ describe('an RLP list', () => {
   });
 
   // What recurses would end in a stack overflow.
-  test('a skipped RLP item may be nested a million levels deep', () => {
+  test('the RLP parser can skip an item nested a million levels deep', () => {
     let depth = 0;
     let length = 0;
     const deep = Buffer.alloc(5_000_000, 0xc0);

@@ -59,7 +59,7 @@ async function findsEachBit(name: string, bytes: Buffer, numRuns: number): Promi
 
 describe('one flipped bit is found, or the blocks are the same', () => {
   test.each(readdirSync(ARCHIVES).filter((name) => name.includes('.er')))(
-    'a flipped bit in %s is detected, or leaves the blocks unchanged',
+    'a flipped bit in era archive %s never corrupts blocks silently',
     async (name) => {
       await findsEachBit(name, readFileSync(join(ARCHIVES, name)), 250);
     },
@@ -70,7 +70,7 @@ describe('one flipped bit is found, or the blocks are the same', () => {
     ['a.tar.gz', (bytes) => gzipSync(writeTar([{ name: 'a.rlp', bytes }])), 250],
     ['a.tar.zst', (bytes) => zstdCompressSync(writeTar([{ name: 'a.rlp', bytes }])), 250],
     ['a.rlp.bz2', (bytes) => execFileSync('bzip2', { input: bytes }), 100],
-  ])('a flipped bit in %s is detected, or leaves the blocks unchanged', async (name, pack, runs) => {
+  ])('a flipped bit in archive %s never corrupts blocks silently', async (name, pack, runs) => {
     await findsEachBit(name, pack(blocks), runs);
   });
 });

@@ -91,7 +91,7 @@ describe('agreeing with the validators on the last block to export', () => {
     expect(words).toEqual(new Set(['a agrees', 'b agrees', 'quiet silent', 'stranger another chain']));
   });
 
-  test('the search for the validators’ last common block never goes below the requested start', async () => {
+  test('a block export fails if the validators forked before its first block', async () => {
     const stalled = findHighestAgreedBlock(60, 1e9, asked(node('m', 100), [node('a', 100), node('fork', 100, 50, 3)]));
     const message = expect.stringContaining(`fork has ${hash(3, 60)} for block 60`);
     await expect(stalled).rejects.toMatchObject({ name: 'ConsensusStalled', message });
@@ -103,7 +103,7 @@ describe('agreeing with the validators on the last block to export', () => {
     });
   });
 
-  test('for any heights and forks, the export ends at the highest block that enough nodes share', async () => {
+  test('a block export ends at the highest block that the required number of validators share', async () => {
     const validator = fc.record({
       head: fc.integer({ min: 0, max: 3_000 }),
       splits: fc.integer({ min: 1, max: 3_000 }),

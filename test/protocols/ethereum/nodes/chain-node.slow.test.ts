@@ -91,7 +91,7 @@ describe('reading blocks from a node', () => {
     expect(await read(watched, 5, 4)).toBe(0);
   });
 
-  test('block requests grow to batches of at most a hundred blocks', async () => {
+  test('the JSON-RPC batch size for reading blocks grows from 8 to at most 100', async () => {
     const long = await buildToyChain(Array.from({ length: 1000 }, () => ({})));
     await using watched = await startObservedNode({ blocks: long.blocks });
     let blocks = 0;
@@ -137,7 +137,7 @@ describe('reading blocks from a node', () => {
     expect(await read(watched)).toBe(COUNT);
   });
 
-  test('batch requests are rarely tried again if the node always refuses them', async () => {
+  test('reading blocks falls back to single requests if the node refuses JSON-RPC batches', async () => {
     await using watched = await fixture({ limits: { items: 1, itemsStatus: 500 } });
     expect(await read(watched)).toBe(COUNT);
     expect(batches(watched).length).toBeLessThan(25);
@@ -347,7 +347,7 @@ describe('querying a node’s chain', () => {
     expect(await watched.node.fetchHashes([])).toEqual([]);
   });
 
-  test('a hash query never returns another block’s hash', async () => {
+  test('fetching a block’s hash fails if the node returns a different block', async () => {
     await using watched = await fixture();
     watched.fake.spoil(7, { bytes: chain.blocks[8] ?? new Uint8Array() });
     expect(await captureRejection(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });

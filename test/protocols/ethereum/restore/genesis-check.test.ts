@@ -36,7 +36,7 @@ describe('a genesis file', () => {
     expect(findGenesisDifferences({ ...genesis, parentHash: '0x0', mixHash: '0x00' }, block, keccak)).toEqual([]);
   });
 
-  test('a genesis file’s accounts are compared if parts of them are null, and skipped if unreadable', () => {
+  test('comparing a genesis file with block 0 tolerates null or malformed `alloc` fields', () => {
     const withAccount = (account: object) => ({ ...genesis, alloc: { ['22'.repeat(20)]: account } });
     expect(findGenesisDifferences(withAccount({ balance: '1', code: null, storage: null }), block, keccak)).toEqual([
       'alloc',
@@ -53,7 +53,7 @@ describe('a genesis file', () => {
     ['mixHash', { mixHash: '0x1' }],
     ['coinbase', { coinbase: `0x${'11'.repeat(20)}` }],
     ['alloc', { alloc: { ['22'.repeat(20)]: { balance: '1' } } }],
-  ])('another network’s genesis file is detected by its %s', (name, other) => {
+  ])('a genesis file whose %s differs from block 0 is detected', (name, other) => {
     expect(findGenesisDifferences({ ...genesis, ...other }, block, keccak)).toEqual([name]);
   });
 });
@@ -66,7 +66,7 @@ describeWithRecordings('the genesis of a recorded network', () => {
     ['qbft', 'chain-node0.rlp', 'ibft'],
     ['ibft', 'chain-node0.rlp', 'raft'],
     ['raft', 'chain.rlp', 'qbft'],
-  ])('%s reproduces block 0, accounts included, and another network’s genesis does not', async (name, chain, other) => {
+  ])('block 0 of a real %s chain matches only its own genesis file', async (name, chain, other) => {
     const bytes = readFileSync(getRecordingPath(`private-chains/${name}/${chain}`));
     for await (const block of splitBlocks([bytes] as unknown as AsyncIterable<Uint8Array>)) {
       expect(findGenesisDifferences(json(name), block, keccak)).toEqual([]);

@@ -29,7 +29,7 @@ const both = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1): (string
   });
 
 describeWithNative(() => {
-  test('the JavaScript and WebAssembly key recovery refuse the same signatures', () => {
+  test('ECDSA public key recovery rejects the same signatures in JavaScript and WebAssembly', () => {
     const hash = randomBytes(32);
     const zero = new Uint8Array(64);
     const most = new Uint8Array(64).fill(255);

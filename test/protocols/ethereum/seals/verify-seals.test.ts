@@ -35,7 +35,7 @@ async function prove(protocol: Sealing, blocks: readonly Partial<SealedBlock>[],
 }
 
 describe('a chain’s validator signatures', () => {
-  test.each(PROTOCOLS)('signatures of %s show who committed each block', async (protocol) => {
+  test.each(PROTOCOLS)('verifying %s block signatures reports the validators and how many signed', async (protocol) => {
     const { problems, ranges } = await prove(protocol, [{}, {}, {}, {}, {}, {}]);
     const most = protocol === 'clique' ? 1 : 4;
     expect(problems).toEqual([]);
@@ -70,14 +70,14 @@ describe('a chain’s validator signatures', () => {
     },
   );
 
-  test.each(['qbft', 'ibft2'] as const)('signatures of %s are valid for one round only', async (protocol) => {
+  test.each(['qbft', 'ibft2'] as const)('%s commit signatures from another consensus round are rejected', async (protocol) => {
     expect((await prove(protocol, [{ round: 3 }])).problems).toEqual([]);
     expect((await prove(protocol, [{ round: 1, sealedRound: 0 }])).problems).toMatchObject([
       { error: 'SealsWrong', block: 1, text: 'its seals are for round 0, not for the round in its header' },
     ]);
   });
 
-  test('in Clique, a signer out of turn and an unknown signer are found', async () => {
+  test('a Clique block is rejected if its signer is unknown or signed too recently', async () => {
     const one = { proposer: a as Member };
     const other = { proposer: b as Member };
     expect((await prove('clique', [one, other, one])).problems).toMatchObject([
@@ -147,7 +147,7 @@ describe('votes on validators', () => {
     expect(spans.length).toBeLessThan(8);
   });
 
-  test('repeated Clique votes count again after older opposite votes have taken effect', async () => {
+  test('a Clique signer can be voted out right after being voted in', async () => {
     const [add, drop] = [true, false].map((isAdd) => (on?: Member) => ({ on, add: isAdd }));
     const blocks = [
       ...[a, b].map((proposer) => ({ proposer, vote: add?.(e) })),
@@ -291,7 +291,7 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
     expect(await proveMove(votes, passes ? 99 : next)).toMatchObject([{ error: 'ValidatorsWrong', block: next }]);
   });
 
-  test('signature checks ignore genesis transitions for an inactive consensus engine or for epochs', async () => {
+  test('signature checks ignore genesis transitions of epoch length or an inactive consensus engine', async () => {
     const validators = [a?.name];
     const transitions = {
       ibft2: [{ block: 9, validators }],
@@ -353,7 +353,7 @@ describe('validators that are not listed in headers', () => {
     ['Besu, by time', { qbft: {}, transitions: { qbft: [toContract(1_700_000_002), toHeaders(1_700_000_004)] } }],
     ['GoQuorum', { qbft: {}, isQuorum: true, transitions: [toContract(1), toHeaders(3)] }],
   ])(
-    'block signers are accepted while the genesis says that a contract manages the validators: %s',
+    'block signers need not be listed in headers while a validator contract is active: %s',
     async (_, config) => {
       const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
       expect(problems).toEqual([]);
@@ -382,7 +382,7 @@ describe('validators that are not listed in headers', () => {
     ]);
   });
 
-  test('a block file that starts mid-chain needs a trusted last hash to establish its validators', async () => {
+  test('verifying the signatures of a block file that starts mid-chain needs a trusted hash', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
     const later = Buffer.concat((await buildSealedChain(Array.from({ length: 6 }, () => block))).slice(3));
     expect((await verifySealedChain(later, { config: { qbft: {} } })).problems).toMatchObject([
