@@ -12,7 +12,7 @@ test('every supported ledger protocol can be looked up by its name', () => {
   for (const protocol of protocols) expect(getProtocol(protocol.name)).toBe(protocol);
 });
 
-test('the workflow steps use the same backup order as each ledger’s definition', () => {
+test('the AWS workflow backs up databases in the order that each ledger type requires', () => {
   for (const protocol of protocols) expect(protocol).toMatchObject(getProtocolOrdering(protocol.name));
 });
 
@@ -29,13 +29,13 @@ describe.each(ledgers.filter(({ example }) => example !== undefined))(
     const text = readFileSync(new URL(`../../examples/${ledger.example}/ledgerhold.yaml`, import.meta.url), 'utf8');
     const { nodes } = parse(text) as { nodes: { protocol: string }[] };
 
-    test('the first node of each example config uses the example’s ledger', () =>
+    test('a ledger type’s example config starts with a node of that type', () =>
       expect(nodes[0]?.protocol).toBe(ledger.name));
     if (ledger.keeps === 'sets') behavesLikeALedger(ledger, nodes[0] ?? {});
   },
 );
 
-test('an unknown protocol is refused, with the closest name as a suggestion', () => {
+test('a misspelled ledger protocol is refused, and the closest name is suggested', () => {
   expect(() => getProtocol('slice')).toThrow(UnknownProtocol);
   expect(() => getProtocol('slice')).toThrow(expect.objectContaining({ remedy: 'Did you mean "splice"?' }));
 });

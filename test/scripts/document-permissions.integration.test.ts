@@ -23,7 +23,7 @@ describe('the permissions of a deployed network', () => {
     expect(page).toBe(renderPermissionsPage(app));
   });
 
-  test('each IAM permission has a reason, and no role has a managed policy from elsewhere', () => {
+  test('every IAM permission in the CDK stacks has a documented reason', () => {
     expect(unexplained(app)).toEqual([]);
     expect(listRolePermissions(app).length).toBeGreaterThanOrEqual(8);
   });

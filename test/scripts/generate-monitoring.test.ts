@@ -9,13 +9,13 @@ import { METRICS } from '../../src/features/serve/metrics/names.ts';
 const resolve = (path: string) => join(import.meta.dirname, '../..', path);
 
 test.each(Object.entries(renderMonitoringFiles()))(
-  '%s is current: run scripts/generate-monitoring.ts',
+  'the generated file %s is up to date (scripts/generate-monitoring.ts)',
   (path, text) => {
     expect(readFileSync(resolve(path), 'utf8')).toBe(text);
   },
 );
 
-test('each alarm of serve has a Prometheus rule, and each rule a runbook', () => {
+test('every alarm that `serve` can raise has a Prometheus rule with a runbook', () => {
   const rules = listRules();
   expect(rules.map(({ labels }) => labels.alarm)).toEqual(
     expect.arrayContaining(Object.keys(ALARMS).filter(isServeAlarm)),

@@ -30,7 +30,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(checkout, { recursive: true }));
 
-test('a release has the tarball, an SBOM of the run-time packages, an archive that runs without Node, and their checksums', () => {
+test('a release has an npm tarball, an SBOM, a standalone archive and their checksums', () => {
   run('sh', 'scripts/release.sh');
   const toLine = (file: string) =>
     `${createHash('sha256')
@@ -58,7 +58,7 @@ test('a release has the tarball, an SBOM of the run-time packages, an archive th
   expect(listed).not.toContain(toId('jest'));
 });
 
-test('the release script refuses an existing folder, uncommitted changes, an ignored key, and a wrong chart version', () => {
+test('the release script refuses a dirty checkout or a mismatched Helm chart version', () => {
   expect(() => run('sh', 'scripts/release.sh', 'deploy')).toThrow('exists already');
   writeFileSync(join(checkout, 'notes.txt'), '');
   expect(() => run('sh', 'scripts/release.sh', 'other')).toThrow('has changes');

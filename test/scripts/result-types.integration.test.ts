@@ -14,7 +14,7 @@ test('every --json result has a valid JSON Schema, and real error output conform
   expect(validators.get('DoctorResult')?.(failure)).toBe(false);
 });
 
-test('a generated type keeps optional fields, literals, nulls and arrays', () => {
+test('TypeScript types generated for --json output keep optional and nullable fields', () => {
   const schema = z.object({ a: z.enum(['x', 'y']).optional(), b: z.array(z.int().nullable()) });
   expect(toTypeScript(toResultSchema(schema))).toContain('"a"?: ("x" | "y");\n  "b": (number | null)[];');
 });

@@ -39,7 +39,7 @@ async function succeed(...args: string[]): Promise<string> {
   return stdout;
 }
 
-(STORE_SERVERS.every(isInstalled) ? describe : describe.skip)('commands on MinIO, fake-gcs-server and Azurite', () => {
+(STORE_SERVERS.every(isInstalled) ? describe : describe.skip)('the CLI with vaults on MinIO, fake-gcs-server and Azurite', () => {
   beforeEach(async () => {
     fixture = await startChainCli(24);
   });
@@ -58,7 +58,7 @@ async function succeed(...args: string[]): Promise<string> {
     );
   });
 
-  test('a consortium member’s S3 server has its own credentials; doctor flags object versions that never expire', async () => {
+  test('`doctor` warns if a versioned S3 bucket never expires noncurrent versions', async () => {
     const { s3 } = await start('MinIO');
     const secretAccessKey = (await readFile(s3?.credentials?.secretAccessKey.file ?? '', 'utf8')).trim();
     const client = createS3Client({

@@ -28,7 +28,7 @@ test.each([
   ['no versions', {}, false],
   ['settings that we may not read', undefined, false],
 ])(
-  'whether old object versions ever expire is determined for a Google Cloud bucket with %s',
+  'the check for never-expiring object versions handles a Google Cloud bucket with %s',
   async (_, bucket, expected) => {
     const getLocation = (endpoint: string) => ({ gcs: { bucket: 'backups', prefix: 'acme', endpoint } });
     expect(await hasEndlessVersions(getLocation, 'application/json', bucket && JSON.stringify(bucket))).toBe(expected);
@@ -44,7 +44,7 @@ test.each([
   ['an old blob', `${getVersion(100)}<IsCurrentVersion>true</IsCurrentVersion>`, false],
   ['no versions', '', false],
 ])(
-  'whether old blob versions ever expire is determined for an Azure container with %s',
+  'the check for never-expiring blob versions handles an Azure container with %s',
   async (_, version, expected) => {
     const credentials = { accountKey: { env: 'KEY' } };
     const getLocation = (server: string) => ({

@@ -108,7 +108,7 @@ describe('a backed-up file', () => {
   });
 
   test.each(['zstd', 'gzip', 'none'] as const)(
-    'nothing is stored if the source fails, and its error is passed on (%s)',
+    'a backup file is not stored if its input stream fails (%s)',
     async (compress) => {
       const broken = new Error('the source broke');
       let closed = false;
@@ -127,7 +127,7 @@ describe('a backed-up file', () => {
   );
 
   test.each(['zstd', 'gzip', 'none'] as const)(
-    'an aborted write stores nothing, and closes its source (%s)',
+    'aborting the write of a backup file stores nothing (%s)',
     async (compress) => {
       const abort = new AbortController();
       const closed = Promise.withResolvers<void>();
@@ -151,7 +151,7 @@ describe('a backed-up file', () => {
     },
   );
 
-  test('nothing is stored or left behind if the hashing thread dies', async () => {
+  test('no partial backup file is left if the checksum worker thread dies', async () => {
     const post = jest.spyOn(Worker.prototype, 'postMessage').mockImplementationOnce(function (this: Worker) {
       void this.terminate();
     });
@@ -167,7 +167,7 @@ describe('a backed-up file', () => {
   });
 
   test.each(['zstd', 'gzip'] as const)(
-    'storing a file keeps large and small chunks in order (%s)',
+    'a backup file written in chunks of mixed sizes reads back intact (%s)',
     async (compress) => {
       const sizes = [512, 1_048_576, 3, 524_287, 524_287, 524_288, 0, 2_097_152, 1];
       const parts = sizes.map((size) => randomBytes(size));

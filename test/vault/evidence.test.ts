@@ -25,7 +25,7 @@ async function createRecords() {
 }
 
 describe('records of reads and restore tests', () => {
-  test('finding damage marks a backup unverified in that vault only, until a later check passes', async () => {
+  test('a backup found damaged in one vault still counts as verified in the other', async () => {
     const { record, load, vault } = await createRecords();
     await record(1, [read(1), read(2), { ...read(2), vault: 'second' } as Result]);
     await record(2, [damaged(2)]);
@@ -39,7 +39,7 @@ describe('records of reads and restore tests', () => {
     expect([...vault.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
   });
 
-  test('a chain counts as verified once all its blocks were checked, dated by the oldest check', async () => {
+  test('a chain backup’s last-verified date is that of its least recently verified blocks', async () => {
     const { record, load } = await createRecords();
     await record(1, [{ kind: 'read', blocks: [0, 99], files: [] }]);
     await record(2, [{ kind: 'read', blocks: [200, 299], files: [] }]);
@@ -81,7 +81,7 @@ describe('records of reads and restore tests', () => {
   });
 
   test.each(['forged', 'damaged', 'replayed'])(
-    'a %s file of verification results is reported, and known damage stays recorded',
+    'a %s verification record cannot clear a backup’s damaged status',
     async (kind) => {
       const { record, load, vault } = await createRecords();
       await record(1, [read(1), read(2), { kind: 'key', seq: 1, opened: true }, { kind: 'restore', seq: 1 }]);
@@ -97,7 +97,7 @@ describe('records of reads and restore tests', () => {
     },
   );
 
-  test('many backups that failed a restore test all stay marked as failed', async () => {
+  test('failed restore tests are all remembered, even for 100 backups', async () => {
     const { record, load } = await createRecords();
     await record(
       1,
@@ -106,13 +106,13 @@ describe('records of reads and restore tests', () => {
     expect((await load()).restores).toHaveLength(100);
   });
 
-  test('saving verification results fails with a named error if a stray file has the last sequence number', async () => {
+  test('saving a verification result fails clearly if sequence numbers are exhausted', async () => {
     const { record, vault } = await createRecords();
     await vault.putOnce(getEvidenceKey('node', MAX_SEQ), Buffer.of(1));
     await expect(record(1, [read(1)])).rejects.toMatchObject({ name: 'EvidenceBlocked' });
   });
 
-  test('damage is forgotten when its backup expires or, for a shared chunk, when that is deleted', async () => {
+  test('a damaged chunk that backups share is reported until it is deleted', async () => {
     const { record, load, vault } = await createRecords();
     const chunk = 'sets/node/pieces/a/1/x';
     await record(1, [damaged(1), damaged(1, chunk)]);
@@ -122,7 +122,7 @@ describe('records of reads and restore tests', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('the file of verification results stays small after thousands of checks', async () => {
+  test('the stored verification history stays under 20 kB after 2,000 checks', async () => {
     const { record, vault } = await createRecords();
     const key = await record(
       1,

@@ -17,7 +17,7 @@ test('an ambiguous backup name lists the matching backups of both nodes', async 
   expect(await requireSetBySelector(fixture.vault, 'latest', 'toy-2')).toMatchObject({ id: 'toy-2/1' });
 });
 
-test('a wrong backup name does not make the vault look empty', async () => {
+test('asking for an unknown node’s backup fails, and suggests `ledgerhold list`', async () => {
   const fixture = { vault: new MemoryVault(), keys: generateKeys() };
   await runToyBackup(fixture, '2026-11-01T00:00:00Z');
   await expect(requireSetBySelector(fixture.vault, 'latest', 'toy-9')).rejects.toMatchObject({

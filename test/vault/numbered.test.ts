@@ -28,7 +28,7 @@ function filled(numbers: readonly number[]) {
   return { vault, listings: () => listings };
 }
 
-test('the newest of a series of numbered files is found despite gaps, from any starting guess', async () => {
+test('the highest sequence number among a vault’s files is found despite gaps', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 3000 }), { maxLength: 40 });
   await fc.assert(
     fc.asyncProperty(numbers, fc.integer({ min: 0, max: 3100 }), async (some, near) => {
@@ -38,13 +38,13 @@ test('the newest of a series of numbered files is found despite gaps, from any s
   );
 });
 
-test('the search for the newest numbered file ends at the highest possible number', async () => {
+test('the highest sequence number in a vault is found even at the limit of 99,999,999', async () => {
   for (const some of [[99_999_999], [1, 90_000_000], [7, 99_999_998, 99_999_999]]) {
     expect(await findNewestNumber(filled(some).vault, numbered)).toBe(Math.max(...some));
   }
 });
 
-test('finding the newest of 21,900 numbered files takes few listings, and one with a good guess', async () => {
+test('finding the newest of 21,900 vault files takes at most 16 list requests', async () => {
   const { vault, listings } = filled(Array.from({ length: 21_900 }, (_, n) => n + 1));
   await findNewestNumber(vault, numbered);
   expect(listings()).toBeLessThanOrEqual(16);

@@ -61,7 +61,7 @@ describe('a ledger position that goes backwards', () => {
     [4, 2, []],
     [3, 2, [1]],
     [2, 50, [1]],
-  ])('going from Splice migration id 3 to %i at offset %i protects the backups %j', async (migration, end, kept) => {
+  ])('rollback detection: Splice migration id 3, then %i at offset %i, protects backups %j', async (migration, end, kept) => {
     const node = createNode();
     const inMigration = (id: number, offset: number) => {
       const { app, ledger } = at(offset);
@@ -107,7 +107,7 @@ describe('a ledger position that goes backwards', () => {
   test.each([
     [100, []],
     [99, [2]],
-  ])('after a restore to offset 100, a drop to offset %i is flagged only if it is lower', async (end, kept) => {
+  ])('after a restore to offset 100, only lower offsets count as a ledger rollback (%i)', async (end, kept) => {
     const { vault, backUp, listKept, recordRestore } = createNode();
     await backUp(1, at(100));
     await backUp(2, at(207));
@@ -118,7 +118,7 @@ describe('a ledger position that goes backwards', () => {
     expect(await listKept()).toEqual(kept);
   });
 
-  test('a ledger rollback is not explained by a restore that is dated in the future', async () => {
+  test('a future-dated restore log entry does not suppress ledger rollback detection', async () => {
     const { backUp, listKept, recordRestore } = createNode();
     await recordRestore(19);
     await backUp(1, at(207));

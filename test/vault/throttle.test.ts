@@ -13,7 +13,7 @@ function fakeTimer() {
 }
 
 describe('a throttled stream', () => {
-  test('a throttled stream never gets more than a quarter of a second ahead of its rate, whatever its chunk sizes', async () => {
+  test('a rate-limited stream never bursts by more than 250 ms worth of data', async () => {
     const law = async (size: number, rate: number) => {
       const timer = fakeTimer();
       let sent = 0;
@@ -39,7 +39,7 @@ describe('a throttled stream', () => {
     expect(timer.now()).toBeCloseTo(60_000 + (10_000 / 1000 - 0.25) * 1000, 0);
   });
 
-  test('an abort ends a throttled stream’s wait', async () => {
+  test('a rate-limited stream can be aborted while it waits', async () => {
     const abort = new AbortController();
     const reading = (async () => {
       for await (const _ of throttleStream(splitIntoChunks(Buffer.alloc(10), 5), 0.001, abort.signal));

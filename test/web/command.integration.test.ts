@@ -21,7 +21,7 @@ test.each([
   expect([exit, json()]).toMatchObject([2, { error: { message: expect.stringMatching(message) } }]);
 });
 
-test('with --vault, the console offers no action that writes to the local config’s vault', async () => {
+test('a web console opened on another vault with --vault offers only the verify action', async () => {
   const listActions = async (access: { vault?: string }) => {
     const service = await openVaultConsole(await loadTestContext({ cwd: chain.cwd }, access), { allowActions: true });
     return (await service.readState()).actions;

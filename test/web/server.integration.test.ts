@@ -8,7 +8,7 @@ import { openToyConsole } from '../support/console/service.ts';
 import { buildToyVault } from '../support/console/toy-vault.ts';
 import { serve } from '../support/loopback.ts';
 
-test('requests without Content-Length work over a socket: signing out, and a body in chunks', async () => {
+test('the web console accepts chunked and empty requests without Content-Length', async () => {
   const now = new Date();
   const toy = await buildToyVault({ backups: 1, chainBackups: 1, members: 0, now });
   const { service, clock } = await openToyConsole(toy, now, true);

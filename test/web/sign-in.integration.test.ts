@@ -69,7 +69,7 @@ async function startConsole(env = provider.env) {
   };
 }
 
-test('an operator signs in with PKCE, returns to the view, and acts under their name', async () => {
+test('an operator signs in to the web console with PKCE, and returns to the requested page', async () => {
   const { send, follow, authorize, log, service } = await startConsole();
   expect(await follow('auth/login')).toMatch(/code_challenge_method=S256/);
   const response = await send(await authorize('operator', '?view=chain%2Fsettlement'));
@@ -98,7 +98,7 @@ test('a viewer can read the console, but cannot act, download or clear the cache
   expect((await service.readState()).jobs).toEqual([]);
 });
 
-test('a session ends after sign-out or 8 hours, and the provider must ask for a new sign-in', async () => {
+test('a single sign-on session in the web console ends on sign-out or after 8 hours', async () => {
   const out = await startConsole();
   await out.signIn('operator');
   const cookie = out.getCookies();
@@ -183,7 +183,7 @@ test.each(['https://evil.example', '//evil.example', '/\\evil.example', '../othe
 );
 
 test.each([{ origin: 'https://evil.example', ...FORGED }, { origin: 'null' }, { 'sec-fetch-site': 'same-site' }])(
-  'another site cannot use an operator’s cookie (%#)',
+  'the web console rejects cross-site requests (CSRF, case %#)',
   async (headers) => {
     const { signIn, getStatus, service } = await startConsole();
     await signIn('operator');

@@ -69,7 +69,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     expect(await waitForLog(/validator-1\/1/)).toBeDefined();
   });
 
-  test('a stranger is refused; a viewer signs in, sees everything and cannot act', async () => {
+  test('a user with the viewer role can browse the web console, but cannot start actions', async () => {
     await using view = await openPage();
     const { page, panel } = view;
     await page.goto(`${url}#/chain`);

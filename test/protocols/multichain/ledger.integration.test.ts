@@ -167,7 +167,7 @@ describe('a lost MultiChain node', () => {
     expect(holdings(fresh)).toEqual(holdings(master));
   });
 
-  test('a lost MultiChain node is not reported as restored on a node too far behind to know its streams', async () => {
+  test('a MultiChain restore is incomplete until the new node has synced all the streams', async () => {
     const behind = { ...chain, streams: chain.streams.slice(0, 1) };
     await using fresh = await startNode({ chain: behind, password });
     await writeFile(join(cwd, 'behind.yaml'), config(fresh.origin, recipient).replace('./vault', './vault-copy'));

@@ -59,7 +59,7 @@ test.each([
   ['http://[::1]:6446', 0],
   ['https://node.example.com', 0],
   ['http://node.example.com:6446', 1],
-])('with %s, there are %s warnings that keys travel unencrypted', (rpc, count) => {
+])('the MultiChain RPC URL %s gets %s warnings about sending keys in cleartext', (rpc, count) => {
   expect(multichainLedger.warnings?.(MultiChainNode.parse({ ...node, rpc }))).toHaveLength(count);
 });
 

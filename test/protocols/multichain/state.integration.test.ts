@@ -150,7 +150,7 @@ describe('a stored data folder', () => {
     expect((await archiveOf(data)).includes('an item')).toBe(true);
   });
 
-  test('a data folder backup stores each large file as its own chunk, and detects changes to it', async () => {
+  test('a MultiChain backup detects a changed block file even if its size is the same', async () => {
     const data = await makeData();
     const path = join(data, 'blocks', 'blk00000.dat');
     await writeFile(path, Buffer.alloc(5 * 2 ** 20));

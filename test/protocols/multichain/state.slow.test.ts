@@ -113,7 +113,7 @@ describe('a replica that a backup stops', () => {
     await pollUntilDefined(async () => (await fixture.isRunning()) || undefined, 'the replica runs');
   });
 
-  test('a replica that does not restart is reported, and the next command starts it', async () => {
+  test('if a MultiChain replica fails to restart after a backup, the next command starts it', async () => {
     await fixture.configure({ start: 'false', more: 'startWithin: 1 second' });
     const { stdout, stderr } = await fixture.cli('backup');
     expect(stdout + stderr).toContain('replica DOES NOT RUN');

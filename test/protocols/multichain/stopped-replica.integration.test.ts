@@ -47,7 +47,7 @@ describe('the files of a replica that is stopped', () => {
     });
   }
 
-  test('a stopped replica’s files are backed up if nothing changes them', async () => {
+  test('a stopped MultiChain replica is backed up if its files do not change during the copy', async () => {
     expect(await capture(async () => {})).toMatchObject({ artifacts: [{ key: 'state.tar' }] });
   });
 

@@ -52,7 +52,7 @@ describe('a tar archive of a data folder', () => {
     }
   });
 
-  test.each([1, 511, 512, 10_000])('a tar archive reads the same in pieces of %i bytes', (step) => {
+  test.each([1, 511, 512, 10_000])('a tar archive is parsed correctly when streamed in %i-byte chunks', (step) => {
     const { entries, content } = read(archive(files), step);
     expect(entries).toEqual(files.map(([path, bytes]) => file(path, bytes.length)));
     expect(content.equals(Buffer.concat(files.map(([, bytes]) => bytes)))).toBe(true);

@@ -32,7 +32,7 @@ describeWithRecordings('a real node, and a second one that was started with its 
   afterAll(async () => place[Symbol.asyncDispose]());
   const old = () => ({ identity: runtime().handshakelocal, at: place.origin });
 
-  test('two nodes with the same key are both detected as running, though they announce the same address', async () => {
+  test('a MultiChain restore detects that the old node still runs with the same key and address', async () => {
     await using twin = await answering('14-keyonly-initprivkey', 'initprivkey.getpeerinfo');
     expect(await multichainFence.inspect(buildNodeConfig(twin.origin), old(), createFetchPorts([]))).toEqual({
       state: 'active',

@@ -15,7 +15,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
     return { keys, form, wallet };
   };
 
-  test('a real wallet.dat yields every address that the node has a key for, and no reserve key', () => {
+  test('parsing a real wallet.dat finds the node’s own addresses, but not its unused key pool', () => {
     const { keys, form, wallet } = readRecording();
     const addresses = extractOwnedAddresses(wallet, form);
     expect(addresses).toHaveLength(200);

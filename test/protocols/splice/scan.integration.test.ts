@@ -43,7 +43,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('the Scan query reports the synchronizer of a network that uses serials instead of a migration id', async () => {
+  test('the synchronizer is read from Splice Scan even if the network has no migration id', async () => {
     const domainSequencers = [domain(global, [-1, 2], [-1, 2], [-1, 1])];
     expect(await factsFrom({ serial: 2 }, { domainSequencers })).toEqual({
       serial: '2',
@@ -52,7 +52,7 @@ describe('fetchScanFacts', () => {
     });
   });
 
-  test('with an older Scan without serials, a single synchronizer is reported, and none is guessed among several', async () => {
+  test('an older Splice Scan identifies the active synchronizer only if it lists just one', async () => {
     const one = await factsFrom(undefined, { domainSequencers: [domain(global, [4], [4])] });
     expect(one).toEqual({ serial: 'unavailable: Scan answered 404', logicalSynchronizer: global, migrationId: '4' });
     const two = await factsFrom(undefined, { domainSequencers: [domain(global, [4]), domain('b::1', [5])] });
@@ -66,7 +66,7 @@ describe('fetchScanFacts', () => {
     ['a page', '<html>'],
     ['another form', { domains: [] }],
     ['null', 'null'],
-  ])('%s from Scan is reported as unavailable', async (_, answer) => {
+  ])('the synchronizer is unknown if Splice Scan’s response is malformed (%s)', async (_, answer) => {
     const form = 'unavailable: the answer of Scan has an unknown form';
     expect(await factsFrom(answer, answer)).toEqual({ serial: form, logicalSynchronizer: form, migrationId: form });
   });

@@ -113,7 +113,7 @@ describe('a validator’s participant', () => {
       expect(answer).toMatchObject({ status: 'refused', reason: expect.stringContaining('empty') });
   });
 
-  test('a participant’s id gets its prefix, whether or not the database stores it', () => {
+  test('a participant id is read the same with or without its prefix in the database', () => {
     expect(splice.positions.read('participant', buildLedgerFacts('7'))).toMatchObject({ identity: VALIDATOR_ID });
     const prefixed = { lapi_parameters: buildRows({ ledger_end: '7', participant_id: VALIDATOR_ID }) };
     expect(splice.positions.read('participant', buildLedgerFacts('7', prefixed))).toMatchObject({

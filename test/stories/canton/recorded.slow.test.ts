@@ -7,6 +7,6 @@ import { defineStories } from './stories.ts';
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 
 (fixtures === undefined ? describe.skip : describeWithPostgres)(
-  'Canton, on the recordings in LEDGERHOLD_FIXTURES',
+  'backup and restore of recorded Canton data (needs LEDGERHOLD_FIXTURES)',
   () => defineStories((server) => openRecordedDriver(join(fixtures ?? '', 'canton/3.5'), server)),
 );

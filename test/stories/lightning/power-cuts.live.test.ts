@@ -28,7 +28,7 @@ function keepPaying(network: Network, node: Lightningd) {
 }
 
 (program !== undefined && CAN_CUT_POWER ? test : test.skip)(
-  `Lightning restarts unaided, never on a revoked state, after ${CUTS} power cuts (LEDGERHOLD_LIGHTNINGD, root)`,
+  `a Lightning node restarts safely after ${CUTS} power cuts (needs LEDGERHOLD_LIGHTNINGD, root)`,
   async () => {
     await using stack = new AsyncDisposableStack();
     const operator = stack.use(await Operator.create());

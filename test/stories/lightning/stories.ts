@@ -104,7 +104,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     await operator[Symbol.asyncDispose]();
   });
 
-  (canCutPower ? describe : describe.skip)('after a power cut (on the real program only as root)', () => {
+  (canCutPower ? describe : describe.skip)('Lightning after a power cut (real lightningd needs root)', () => {
     beforeEach(() => {
       network.addMachine(operator.dir('old'));
       return installNode();
@@ -118,7 +118,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectSafeClose('old', 2);
     });
 
-    test('a Lightning node with unreplicated changes starts only with its replica and the disk that queues them', async () => {
+    test('repairing a Lightning node after a power cut needs its replica and replication queue', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await operator.killReplica();
@@ -181,7 +181,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       },
     );
 
-    test('a moved Lightning node never queues unreplicated changes on the same disk as its database', async () => {
+    test('a moved Lightning node refuses a replication queue on the same disk as its database', async () => {
       using usb = new OtherDisk();
       await addSpool(usb);
       await old.stop();
@@ -203,7 +203,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await paid;
     });
 
-    test('a Lightning restore takes unreplicated changes only from the disk where the node last queued them', async () => {
+    test('a Lightning restore refuses an outdated replication queue, and accepts the current one', async () => {
       using first = new OtherDisk();
       using second = new OtherDisk();
       await addSpool(first);
@@ -269,7 +269,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test.each(['check', 'lightningd'])(
-      'if %s finds that the Lightning backup missed a change, funds are recovered without the stale state',
+      'if %s finds a Lightning backup stale, funds are recovered without restoring its database',
       async (witness) => {
         await payWhileStopping('killed plugin');
         if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });

@@ -103,7 +103,7 @@ describe('catching up a vault that was rolled back', () => {
     ['forked', [4]],
     ['forked', [4, 5, 6]],
   ] as const)(
-    'a primary vault that is %s (%j) never overwrites the off-site vault, and catches up from it',
+    'a primary vault that is %s (%j) resyncs from the off-site vault without changing it',
     async (state, own) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, own);
@@ -119,7 +119,7 @@ describe('catching up a vault that was rolled back', () => {
   );
 
   test.each([false, true])(
-    'resyncing from the off-site vault keeps backups that a restore is using (deletion holds off-site: %s)',
+    'a backup being restored stays undeletable after a vault resync (off-site holds: %s)',
     async (hasHolds) => {
       const { vault, second } = await createOlderVault();
       await backUp(vault, [4, 5, 6]);
@@ -139,7 +139,7 @@ describe('catching up a vault that was rolled back', () => {
     },
   );
 
-  test('resyncing from the off-site vault sets a local backup aside if both have one for the same time', async () => {
+  test('a vault resync prefers the off-site backup if both vaults have one for the same time', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [3.5, 4]);
     const { fork, own } = await catchUp(vault, second);
@@ -207,7 +207,7 @@ describe('catching up a vault that was rolled back', () => {
     }
 
     test.each([false, true])(
-      'half-copied off-site files of a backup that the main vault lost are replaced (expired: %s)',
+      'off-site copying replaces a partial copy of a backup lost in the primary (expired: %s)',
       async (isExpired) => {
         const { vault, second } = await createInterruptedCopy({ isExpired });
         await copyMissingVaultObjects(vault, second, { janitor: second });
@@ -216,7 +216,7 @@ describe('catching up a vault that was rolled back', () => {
       },
     );
 
-    test('half-copied off-site files of a backup that the main vault lost are reported if undeletable', async () => {
+    test('off-site copying fails if it cannot delete a partial copy of a lost backup', async () => {
       const { vault, second } = await createInterruptedCopy();
       await expect(copyMissingVaultObjects(vault, second)).rejects.toMatchObject({ name: 'CopyDamaged' });
     });
@@ -230,7 +230,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(await readOpenRollbacks(vault, 'toy-1')).toMatchObject([{ seq: 4 }]);
   });
 
-  test('if the last backup before a rollback has expired off-site, the newest there is protected', async () => {
+  test('a vault resync protects the newest off-site backup if the pre-rollback one expired', async () => {
     const vault = new MemoryVault();
     const ahead = { ...healthy, ledger: buildReading('ledger', 'end', 207) };
     await backUp(vault, [1], ahead);
@@ -270,7 +270,7 @@ describe('catching up a vault that was rolled back', () => {
     await expect(assertCatchUpFinished(vault, 'toy-1')).resolves.toBeUndefined();
   });
 
-  test('a vault refuses to resync from a copy of itself whose backups an earlier resync set aside', async () => {
+  test('a vault refuses to resync from a copy with a backup history that it has abandoned', async () => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, [4]);
     const onOldBranch = clone(vault);
@@ -293,7 +293,7 @@ describe('catching up a vault that was rolled back', () => {
     expect(planned?.take.map((each) => each.key)).not.toContain(key);
   });
 
-  test('resyncing from the off-site vault adopts its chain backups, and sets aside local-only blocks', async () => {
+  test('a resync moves diverged chain backups aside, and adopts those of the off-site vault', async () => {
     const run = async (vault: MemoryVault, blocks: number, slot: string) =>
       (await createHistoryRunner({ vault, keys, network: 'acme', now: clock.now }, blocks)).run(slot);
     const second = new MemoryVault();

@@ -73,7 +73,7 @@ test.each([
   ['a new block', 40, 1, { files: 41, orphaned: 0 }],
   ['no new block', 40, 0, { files: 40, orphaned: 0 }],
   ['a reorganisation', 38, 3, { files: 39, orphaned: 2 }],
-])('after %s, the cached summary of a chain’s backups matches their full history', async (_, kept, blocks, totals) => {
+])('after %s, the cached state of a chain backup equals the recomputed state', async (_, kept, blocks, totals) => {
   const vault = small.copy();
   await backUp(vault, kept, blocks);
   const whole = await readWithoutSummaries(vault);
@@ -94,7 +94,7 @@ test.each([
   expect(await readChainState(vault, node)).toEqual(whole);
 });
 
-test('a cached summary of a chain’s backups is ignored if another key signed it', async () => {
+test('a chain backup’s cached state is ignored if it is signed by an unknown key', async () => {
   const vault = small.copy();
   const key = findKey(vault, /summary-\w+\.json$/);
   const summary = JSON.parse(Buffer.from(vault.objects.get(key) ?? []).toString());
@@ -116,7 +116,7 @@ test.each<[string, (vault: CountingVault) => unknown, new (...args: never[]) => 
     },
     HistoryDamaged,
   ],
-])('a cached summary of a chain’s backups does not hide that %s', async (_, spoil, error) => {
+])('caching a chain backup’s state does not hide damage: %s', async (_, spoil, error) => {
   const vault = small.copy();
   await spoil(vault);
   await expect(readChainState(vault, node)).rejects.toThrow(error);

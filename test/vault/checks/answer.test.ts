@@ -48,7 +48,7 @@ async function answer(vault: Vault, now: Date, changes: Partial<CheckedNode> = {
 }
 
 describe('whether a node can be restored', () => {
-  test('possible data loss is measured from the oldest dump in a backup', async () => {
+  test('the data loss window (RPO) is measured from a backup’s earliest dump', async () => {
     const vault = new MemoryVault();
     const hasDump = () => [...vault.objects.keys()].some((key) => key.endsWith('.end.json'));
     const now = () => new Date(hour(0).getTime() + (hasDump() ? 60_000 : 0));
@@ -63,7 +63,7 @@ describe('whether a node can be restored', () => {
     expect(await answer(vault, hour(limit + 1))).toMatchObject({ restorable: 'no' });
   });
 
-  test('a node needs attention if it is unknown whether it can be restored', () => {
+  test('the status check flags a node whose restorability is unknown', () => {
     const recovery = [{ node: name, restorable: 'unknown' as const, maxLossSeconds: HOUR }];
     expect(toAssessment({ now: hour(0), results: [], skipped: [], recovery }).needsAttention).toBe(true);
   });
@@ -78,7 +78,7 @@ describe('whether a node can be restored', () => {
     expect(await answer({ ...forwardVault(stored), list }, hour(2))).toMatchObject(skipped);
   });
 
-  test('a node cannot be restored while no backup has one of its configured databases', async () => {
+  test('a node is reported as not restorable if a configured database is in no backup', async () => {
     const lacking = { restorable: 'no', reason: expect.stringContaining('has no added'), alarms: ['RPO_EXCEEDED'] };
     expect(await answer(await createVault(0), hour(1), { databases: ['app', 'added'] })).toMatchObject(lacking);
   });
@@ -105,7 +105,7 @@ describe('whether a node can be restored', () => {
   });
 });
 
-test('verify detects an edit to the metadata file that is written when a dump ends', async () => {
+test('verify detects tampering with a database dump’s metadata file', async () => {
   const vault = await createVault(0);
   for (const [key, bytes] of [...vault.objects].filter(([each]) => each.endsWith('.end.json'))) {
     vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('"notes":{}', '"notes":{"a":"b"}')));

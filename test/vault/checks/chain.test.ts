@@ -30,14 +30,14 @@ async function buildPorts() {
   };
 }
 
-test('a chain backup that finishes during a check is not reported as damage', async () => {
+test('the status check does not mistake a concurrent chain backup for damage', async () => {
   const ports = await buildPorts();
   const earlier = await readChainState(new MemoryVault(), 'one');
   const backups = await readChainBackups('one', { ...ports, readChainState: async () => earlier });
   expect(backups).toMatchObject({ usable: { id: 'one/3' }, rejections: [] });
 });
 
-test('with any file lost or truncated, a chain is reported restorable only if a restore would work', async () => {
+test('a chain backup with a missing file is reported restorable only if it really is', async () => {
   const ports = await buildPorts();
   const { vault } = ports;
   const harmless: string[] = [];

@@ -52,7 +52,7 @@ test('a participant’s fresh backup fails the status check if no recent sequenc
   );
 });
 
-test('snapshots that cannot be looked up raise an alarm', async () => {
+test('the status check raises an alarm if a volume snapshot lookup fails', async () => {
   const vault = new MemoryVault();
   await backUp(vault, 'participant', 1);
   const unseen = { level: 'unknown', code: 'VOLUME_UNSEEN', about: 'data', text: 'no answer' } as const;

@@ -66,7 +66,7 @@ describe('a copy of a vault', () => {
     expect(await copyMissingVaultObjects(from, to)).toEqual({ objects: 0, bytes: 0 });
   });
 
-  test('a vault’s copy gets new files, and those that it has lost', async () => {
+  test('copying a vault again adds new files, and those missing from the destination', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyMissingVaultObjects(from, to);
@@ -159,7 +159,7 @@ describe('a copy of a vault', () => {
     expect(to.objects).toEqual(from.objects);
   });
 
-  test('copying a vault hands large objects to a separate copier, and still reports damage', async () => {
+  test('copying a vault reports a damaged large file, and copies all other files', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     const asked: string[] = [];

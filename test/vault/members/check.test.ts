@@ -40,7 +40,7 @@ describe('destination checks during delivery', () => {
     expect(await check()).toEqual(['bank-a']);
   });
 
-  test('a requested check of a consortium member’s bucket is retried until it runs or the member leaves', async () => {
+  test('a manual check of a consortium member’s bucket is retried while it is unreachable', async () => {
     const { act, register, check, away } = checkFixture();
     await register('bank-a');
     expect(await check()).toEqual([]);
@@ -53,7 +53,7 @@ describe('destination checks during delivery', () => {
     expect(await check()).toEqual([]);
   });
 
-  test('an error on our side for one consortium member does not stop checks of the others', async () => {
+  test('an IAM role error for one consortium member does not stop checks of the others', async () => {
     const { join, check, unusable, later, vault } = checkFixture();
     await join('bank-a', 'bank-b');
     later(7 * 86_400);
@@ -66,7 +66,7 @@ describe('destination checks during delivery', () => {
     ]);
   });
 
-  test('a consortium member’s unreachable bucket counts as one failed upload per retry', async () => {
+  test('a failed check of a member’s bucket right after a failed upload is not counted twice', async () => {
     const { join, act, check, away, later, vault } = checkFixture();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await join('bank-a');

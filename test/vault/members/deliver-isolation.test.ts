@@ -185,7 +185,7 @@ describe('what is delivered', () => {
     expect(held('bank-a')).not.toContain(key);
   });
 
-  test('a manifest is not sent to a consortium member unless it follows the previous one sent', async () => {
+  test('a manifest that breaks the hash chain is not uploaded to a consortium member', async () => {
     const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');

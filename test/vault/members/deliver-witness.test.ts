@@ -58,7 +58,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 
-  test('a consortium member without block files gets each manifest after the metadata that it lists', async () => {
+  test('a metadata-only consortium member gets each manifest after the files that it lists', async () => {
     const { history, join, run, putsOf, storeOf, vault } = witnessFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a', { chainFiles: false });
@@ -164,7 +164,7 @@ describe('a member that takes no chain files', () => {
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 12 - files.length } });
   });
 
-  test('a damaged manifest does not keep other consortium members from getting earlier, intact ones', async () => {
+  test('a consortium member still gets the intact manifests that precede a damaged one', async () => {
     const { history, vault, join, run, take, act, held } = witnessFixture();
     for (const body of ['a', 'b']) await history.seal(bytes(body));
     await join('bank-a');

@@ -314,7 +314,7 @@ describe('delivery to members', () => {
     expect(held('bank-a')).toContain('chain/second/manifests/00000001.json');
   });
 
-  test('a consortium member that briefly unsubscribes from a chain is behind until the next upload', async () => {
+  test('a consortium member that resubscribes to a chain mid-upload catches up on the next run', async () => {
     const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));

@@ -134,7 +134,7 @@ describe('the manifests after a cursor', () => {
     expect(error).toMatchObject({ name: 'HistoryDamaged', message: expect.stringContaining(manifestKey(5)) });
   });
 
-  test('a read error while prefetching manifests is thrown only after the earlier ones were returned', async () => {
+  test('a read error while prefetching manifests does not discard the earlier ones', async () => {
     const { units, hooks } = await chainOf(8);
     hooks.before = async (key) => {
       if (key === manifestKey(5)) throw new VaultUnavailable('memory: is away', 'Wait.');
@@ -174,7 +174,7 @@ describe('the manifests after a cursor', () => {
     expect(await taken(units(), () => settle().then(settle))).toEqual({ seqs: [1, 2, 3, 4, 5, 6] });
   });
 
-  test('reading manifests stops when the consumer does', async () => {
+  test('prefetching manifests stops when the caller stops iterating', async () => {
     const { units, hooks, calls } = await chainOf(20, 40);
     for await (const { cursor } of units()) {
       if (cursor.seq === 1) hooks.before = settle;

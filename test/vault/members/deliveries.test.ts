@@ -201,7 +201,7 @@ describe('two deliveries at once', () => {
     return { state, append, standing: () => readDeliveredState(vault, member) };
   }
 
-  test('files that only one of two concurrent uploads wrote are still counted', async () => {
+  test('concurrent uploads to a consortium member count each file exactly once', async () => {
     const { state, append, standing } = await both();
     const ours = await append(state, item('a', 'written'));
     let theirs = await append(state, item('a', 'same'), item('b', 'written'));
@@ -220,7 +220,7 @@ describe('two deliveries at once', () => {
   });
 });
 
-test('while one chain’s upload is stuck on a missing file, retries do not resend its other files', async () => {
+test('retrying a failed upload to a consortium member does not resend uploaded files', async () => {
   const { vault, history, second, join, run, storeOf, held } = createDeliveryFixture();
   await join('bank-a');
   const puts: string[] = [];

@@ -26,7 +26,7 @@ async function prove(vault: MemoryVault, more = {}) {
   return { ...report, all: findings, codes: findings.map(({ code }) => code) };
 }
 
-test('a consortium member that trusts the old signing key accepts its successor, with a note', async () => {
+test('after a signing key rotation, a member’s copy still verifies with the old public key', async () => {
   const { history, join, run, storeOf } = createDeliveryFixture();
   await history.seal(Buffer.from('a'));
   await join('bank-a');
@@ -44,7 +44,7 @@ test('a consortium member that trusts the old signing key accepts its successor,
 });
 
 describe('a member’s copy', () => {
-  test('a consortium member’s chain backup verifies without the files that only the operator has', async () => {
+  test('a consortium member’s copy of a chain backup verifies on its own', async () => {
     const vault = await createMemberCopy(fixture.vault);
     expect([...vault.objects.keys()].filter((key) => /^(sets|leases)\//.test(key))).toEqual([]);
     const files = [...vault.objects].filter(([key]) => key.endsWith('.rlp'));

@@ -128,7 +128,7 @@ describe('a destination that another vault has filled', () => {
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });
 
-  test('a consortium member’s bucket that contains only format.json accepts uploads', async () => {
+  test('uploads succeed to a member’s bucket that is initialized but has no backups yet', async () => {
     const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');

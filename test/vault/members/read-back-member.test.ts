@@ -84,7 +84,7 @@ describe('reading back delivered files', () => {
     expect(store.keysRead).toHaveLength(held('bank-a').length - 1);
   });
 
-  test('a missed week of audits of a member’s bucket is made up only once', async () => {
+  test('after a month without audits, auditing a member’s bucket reads each file only once', async () => {
     const { store, readBack, later, held } = await readable();
     await readBack('bank-a');
     later(30 * DAY);
@@ -212,7 +212,7 @@ describe('a read-back record', () => {
     await expect(readBack('bank-a')).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
-  test('auditing a member’s bucket verifies objects that were skipped on upload because they existed', async () => {
+  test('auditing a member’s bucket also verifies objects that existed before the upload', async () => {
     const { store, joinReadable, run, week, status } = await readable();
     const put = store.put.bind(store);
     // A bucket does not look: it says no more than that the key is taken.

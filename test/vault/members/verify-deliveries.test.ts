@@ -275,7 +275,7 @@ describe('verifying deliveries to members', () => {
     }
   });
 
-  test('verify detects any missing upload or audit log entry, except an unreferenced newest one', async () => {
+  test('verify detects gaps in a consortium member’s upload and audit logs', async () => {
     const unseen = [receipt(4, 'bank-b'), proof(8)];
     for (const key of fixture.vault.objects.keys()) {
       if (!/^(deliveries|proofs)\//.test(key) || unseen.includes(key)) continue;
@@ -284,7 +284,7 @@ describe('verifying deliveries to members', () => {
     for (const key of unseen) expect((await prove(await changed((all) => all.delete(key)))).status).toBe('proven');
   });
 
-  test('a missing newest upload log entry that an audit refers to makes verification inconclusive', async () => {
+  test('verify is inconclusive if a member’s upload log lacks an upload that was audited', async () => {
     const report = await prove(await changed((all) => all.delete(receipt(4))));
     expect([codes(report), report.status]).toEqual([['RECEIPTS_MISSING'], 'unknown']);
     const none = await prove(
@@ -353,7 +353,7 @@ describe('verifying deliveries to members', () => {
     }
   });
 
-  test('verify skips upload logs in a consortium member’s bucket, or when given single backups', async () => {
+  test('verify does not require upload logs in a consortium member’s copy of the vault', async () => {
     const share = await changed((all) => {
       for (const key of all.keys()) if (!/^(chain|keys)\/|^format/.test(key)) all.delete(key);
     });

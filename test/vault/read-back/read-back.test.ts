@@ -60,7 +60,7 @@ describe('re-reading stored backups', () => {
     expect(getReadAt(await load(), { seq: 1 }, 'second')).toEqual(day(6));
   });
 
-  test('with a small read budget, one backup a day is re-verified, newest first, across processes', async () => {
+  test('with a tiny daily read limit, one backup a day is re-verified, newest first', async () => {
     const { read, load } = await createBackups();
     for (const on of [1, 1, 2]) await read(on, { second: undefined }, { bytesPerDay: 1 });
     const evidence = await load();
@@ -98,7 +98,7 @@ describe('re-reading stored backups', () => {
     expect((await load()).damage).toEqual([]);
   });
 
-  test('a changed file that cannot be deleted stays recorded as damaged until its backup expires', async () => {
+  test('an unrepairable backup file is reported as damaged until its backup expires', async () => {
     const { vault, second, read, load } = await createBackups();
     flipBit(second, findKey(second, DUMP));
     expect(await read(1, { second: { vault: second } })).toMatchObject({ repaired: [], damaged: [expect.any(String)] });

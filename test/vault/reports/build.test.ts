@@ -144,7 +144,7 @@ describe('the RPO', () => {
     expect(row?.evidence.map(({ key }) => key)).toContain('sets/toy-1/manifests/00000002.json');
   });
 
-  test('the RPO counts backups that have expired since', async () => {
+  test('backups that later expired still count toward meeting the RPO', async () => {
     expect(await assess(EVERY_4_HOURS, (fixture) => expire(fixture, 4))).toMatchObject({ result: 'met' });
   });
 
@@ -155,7 +155,7 @@ describe('the RPO', () => {
     expect(await assess(hours)).toMatchObject({ result: 'unknown' });
   });
 
-  test('the RPO period begins with the first backup if no start date was given', async () => {
+  test('a compliance report without a start date measures the RPO from the first backup', async () => {
     const fixture = await createReportFixture();
     await fixture.backUp([12, 16, 20]);
     const report = await fixture.report({ skipsTimeBeforeFirstBackup: true });
@@ -204,7 +204,7 @@ describe('encryption and the second copy', () => {
     });
   });
 
-  test('the compliance report checks the encryption of a chunked dump’s chunks, until it expires', async () => {
+  test('the compliance report shows whether a dump stored in chunks is encrypted', async () => {
     const fixture = await createReportFixture();
     const toChunks = async (captured: Captured): Promise<Captured> => {
       const [whole] = captured.artifacts as [Artifact];

@@ -32,7 +32,7 @@ const listCodes = async (changed: Partial<ReportFiles>, trusted?: string[]) => {
 const replace = (bytes: Uint8Array, from: string, to: string) =>
   Buffer.from(Buffer.from(bytes).toString().replace(from, to));
 
-test('a signed report verifies, and any change to it is found', async () => {
+test('any tampering with a signed compliance report is detected', async () => {
   expect(await listCodes({})).toEqual([]);
   expect(await listCodes({}, [])).toEqual(['NO_PUBLIC_KEY']);
   expect(await listCodes({ html: replace(files.html, 'unknown', 'met') })).toEqual(['REPORT_CHANGED']);
@@ -67,7 +67,7 @@ test('verifying a vault also verifies its compliance reports', async () => {
   expect(await verify()).toEqual(['REPORT_CHANGED', 'REPORT_FOREIGN', 'OBJECT_UNCITED']);
 });
 
-test('each scheduled compliance report gets a new object key, and needs only its IAM role’s read access', async () => {
+test('a scheduled compliance report reads only the files that its IAM role allows', async () => {
   const { vault, second, keys, registry, setHour } = await createGoodDay();
   const forbidden: string[] = [];
   const watch = (watched: MemoryVault, patterns: readonly string[]) => {
@@ -101,7 +101,7 @@ test('each scheduled compliance report gets a new object key, and needs only its
   expect(await Array.fromAsync(vault.list('reports/'))).toHaveLength(6);
 });
 
-test('HTML and very long text in a report are shown as short plain text', async () => {
+test('the compliance report escapes HTML and truncates very long text', async () => {
   const hostile = `</style></title><script>alert(1)</script>"><img src=x>\u202e${'😀'.repeat(100_000)}`;
   const day = await createGoodDay();
   await day.testRestore(23, {

@@ -5,7 +5,7 @@ import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/reta
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
-test('the kept backups that need a KMS key are listed, even for a key that newer backups do not need', async () => {
+test('the KMS key check finds the retained backups that still depend on each key', async () => {
   const vault = new MemoryVault();
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
   for (const [n, each] of notes.entries()) await sealSetWithNotes(vault, 'toy-1', `slot-${n}`, each);
@@ -30,7 +30,7 @@ test('the kept backups that need a KMS key are listed, even for a key that newer
   expect(await read()).toEqual({ all: [...all, 'toy-2/2'], byKey });
 });
 
-test('backup numbers are shown as ranges', () => {
+test('a list of consecutive backup ids is abbreviated to a range', () => {
   expect(formatSetRanges(['a/1', 'a/2', 'a/3', 'a/5', 'b/6'])).toBe('a/1–3, a/5, b/6');
   expect(formatSetRanges(Array.from({ length: 22 }, (_, n) => `a/${2 * n}`))).toMatch(
     /^a\/0, .*, a\/38, 2 more ranges$/,

@@ -94,7 +94,7 @@ async function withSets(...times: Date[]) {
 const deletions = (rds: FakeRds) => rds.log.filter(({ action }) => action.startsWith('Delete'));
 
 describe('retention of backups with RDS snapshots', () => {
-  test('retention deletes the instance and cluster snapshots that no rule keeps, and no others', async () => {
+  test('retention deletes only the RDS instance and cluster snapshots of expired backups', async () => {
     const { rds, vault, plan, ports, ids } = await withSets(at(1), at(2), at(3));
     rds.state.snapshots.set('somebody-else', [...rds.state.snapshots.values()][0] as never);
     const before = ids();
@@ -162,7 +162,7 @@ describe('retention of backups with RDS snapshots', () => {
     expect(ids()).toHaveLength(2);
   });
 
-  test('a snapshot deleted by hand is not treated as expired, and its backup does not count as good', async () => {
+  test('retention reports a backup as damaged if its RDS snapshot was deleted by hand', async () => {
     const { rds, plan } = await withSets(at(1), at(2));
     const [id = ''] = [...rds.state.snapshots.keys()]
       .filter((name) => rds.state.snapshots.get(name) !== undefined)
@@ -214,7 +214,7 @@ describe('retention of backups with RDS snapshots', () => {
   });
 });
 
-test('a snapshot counts as ours only if both its name and its tags match', async () => {
+test('retention ignores RDS snapshots that lack Ledgerhold’s name pattern or tags', async () => {
   const { rds, janitor } = await withSets(at(1));
   expect(await janitor.list('toy-1')).toHaveLength(2);
   const id = [...rds.state.snapshots.keys()][0] ?? '';

@@ -82,7 +82,7 @@ async function withSets(...days: number[]) {
 }
 
 describe('retention of backups with volume snapshots', () => {
-  test('retention deletes the snapshots of backups that no rule keeps, and no others', async () => {
+  test('retention deletes the volume snapshots of expired backups, and no others', async () => {
     const { vault, cluster, plan, ports, slots } = await withSets(1, 2, 3);
     const [first] = cluster.keys();
     cluster.set('toys/by-hand', { kind: 'volume', id: 'toys/by-hand', isReady: true, slot: 'slot-1', fence: 1 });
@@ -113,7 +113,7 @@ describe('retention of backups with volume snapshots', () => {
     }
   });
 
-  test('retention leaves a snapshot that something still uses to a later run', async () => {
+  test('retention retries deleting an in-use volume snapshot on its next run', async () => {
     const { plan, ports, slots } = await withSets(1, 2);
     const [first] = (await ports.volumes.list()).snapshots;
     const inUse = { ...ports, volumes: { ...ports.volumes, remove: async () => 'busy' as const } };
@@ -130,7 +130,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(slots()).toEqual(['slot-1', 'slot-8']);
   });
 
-  test('retention reports a backup as damaged if its snapshot is missing or not ready, and does not count it', async () => {
+  test('retention reports a backup as damaged if its volume snapshot is missing or not ready', async () => {
     const { cluster, plan } = await withSets(1, 2);
     const [, last = ''] = cluster.keys();
     const snapshot = cluster.get(last);
@@ -151,7 +151,7 @@ describe('retention of backups with volume snapshots', () => {
     expect((await plan(1, false)).sets[1]).toMatchObject({ keep: true, reasons: ['the newest whole backup'] });
   });
 
-  test('the off-site vault keeps its last dump once a newer backup’s volume snapshot is found missing', async () => {
+  test('off-site retention keeps the last dump if a newer backup’s volume snapshot is missing', async () => {
     const { vault, capture, cluster, plan, ports } = fixture();
     await capture(1, true, true);
     await capture(2);
@@ -174,7 +174,7 @@ describe('retention of backups with volume snapshots', () => {
     expect(sets[1]).toMatchObject({ keep: true, reasons: [expect.stringContaining('a snapshot of a volume')] });
   });
 
-  test('retention keeps a backup whose volumes were moved, and does not report it as damaged', async () => {
+  test('retention keeps a backup whose volume snapshots are outside the configured location', async () => {
     const { plan, places } = await withSets(1, 2);
     places.splice(0, 1, 'elsewhere');
     const { sets, damaged } = await plan(1);

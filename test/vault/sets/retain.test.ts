@@ -60,7 +60,7 @@ describe('retention of a node', () => {
     expect(sets.map((set) => set.expired)).toEqual([false, true, false]);
   });
 
-  test('a forward clock jump ends no backup’s deletion protection until a week of backups confirms it', async () => {
+  test('a forward clock jump does not end a backup’s deletion protection early', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4), at(1, 8));
     await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until: at(10, 0) }, ports(vault));
     const isKeptOn = async (day: number) => (await planRetention(question(vault, 1, at(day, 0)))).sets.at(-1)?.keep;
@@ -72,14 +72,14 @@ describe('retention of a node', () => {
     expect(await isKeptOn(373)).toBe(false);
   });
 
-  test('a backup’s deletion protection ends once it is released, even after a long pause', async () => {
+  test('retention can expire a backup once its deletion protection is released', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     for (const until of [at(10, 0), at(9, 0)])
       await placeRetentionHold({ node: 'toy-1', seq: 1, by: 'a restore', until }, ports(vault));
     expect((await planRetention(question(vault, 1, at(30, 0)))).sets.at(-1)?.keep).toBe(false);
   });
 
-  test('retention expires a damaged backup on request only if a trusted newer one exists and it is not in use', async () => {
+  test('a damaged backup can be force-expired only if a newer, validly signed one exists', async () => {
     const vault = await vaultWith(at(1, 0));
     await vault.remove([...vault.objects.keys()].find((key) => key.endsWith('.bin')) ?? '');
     const isKept = async () => (await planRetention({ ...question(vault, 1), inspected: new Map() })).sets.at(-1)?.keep;
@@ -116,7 +116,7 @@ describe('retention of a node', () => {
     expect((await proof(vault)).status).toBe('proven');
   });
 
-  test('retention keeps an intact backup that the policy wants, even if it was marked as expired', async () => {
+  test('extending retention saves an expired backup whose files were not deleted yet', async () => {
     const vault = await vaultWith(at(1, 0), at(1, 4));
     const sparing = { remove: async () => false, sweepUnfinished: async () => 0 };
     await applyRetention(await planRetention(question(vault, 1)), { ...ports(vault), janitor: sparing });

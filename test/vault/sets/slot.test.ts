@@ -50,7 +50,7 @@ class DyingVault extends MemoryVault {
 }
 
 describe('the lease on a scheduled run', () => {
-  test('two runs for one scheduled time make one backup', async () => {
+  test('running the same scheduled backup twice is idempotent', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     const before = [...vault.objects.keys()];
@@ -58,7 +58,7 @@ describe('the lease on a scheduled run', () => {
     expect([...vault.objects.keys()]).toEqual(before);
   });
 
-  test('twenty simultaneous runs make one backup', async () => {
+  test('twenty concurrent runs of one scheduled backup store it only once', async () => {
     const vault = new MemoryVault();
     const runs = Array.from({ length: 20 }, async (_, n) => {
       const steps = createToySteps({ vault, keys }, buildToyRun(SLOT));
@@ -73,7 +73,7 @@ describe('the lease on a scheduled run', () => {
     expect(await setsIn(vault)).toHaveLength(1);
   });
 
-  test('a dead process’s backup is taken over at once, and the old process stops at its next write', async () => {
+  test('a backup’s lock is taken over at once from a process presumed dead, which is fenced off', async () => {
     const vault = new MemoryVault();
     const dead = createToySteps({ vault, keys }, buildToyRun(SLOT));
     expect(await dead.claim('dead')).toMatchObject({ outcome: 'taken', fence: 1 });
@@ -107,7 +107,7 @@ describe('the lease on a scheduled run', () => {
     expect(await status(vault)).toBe('proven');
   });
 
-  test('the lock against concurrent backups is rejected if overwritten with an older one or another run’s', async () => {
+  test('a backup’s lock file is rejected if it was replayed or copied from another run', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);
     await runToyBackup({ vault, keys }, 'other');
@@ -138,7 +138,7 @@ describe('the lease on a scheduled run', () => {
     expect((await readLatestLease(vault, 'toy-1', SLOT))?.value.expiresAt).toBe('2026-11-01T00:29:00.000Z');
   });
 
-  test('a run killed anywhere, any number of times, ends as one verified backup from a single attempt', async () => {
+  test('a backup that is repeatedly killed and retried is stored once, and verifies', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 5 }), async (deaths) => {
         const vault = new MemoryVault();
@@ -183,7 +183,7 @@ describe('the order check', () => {
     return { steps, ticket, components: buildToyRun(SLOT).components };
   };
 
-  test('a database’s dump cannot start before the previous one has ended, even if the workflow asks', async () => {
+  test('a database’s dump cannot start until the previous database’s dump has finished', async () => {
     const { steps, ...asked } = await claimed();
     await expect(startCapture(asked, steps.ports)).rejects.toMatchObject({ name: 'PredecessorNotEnded' });
   });

@@ -70,7 +70,7 @@ test.each<[string, (vault: CountingVault) => Promise<unknown>]>([
   expect(await large.count(() => work(large))).toBeLessThanOrEqual(1.5 * (await small.count(() => work(small))));
 });
 
-test('the newest backup runs are found without a full listing, even manual and future-dated ones', async () => {
+test('listing the latest backup runs includes manual and future-dated ones', async () => {
   const vault = large.copy();
   const ports = { vault, clock: { now: () => NOW }, isHolderGone: () => false };
   for (const slot of [toSlot(addHours(1000)), 'by-hand']) await claimSlotLease(ports, SETS, 'test', { node, slot });
@@ -79,7 +79,7 @@ test('the newest backup runs are found without a full listing, even manual and f
   expect(await large.count(() => listNewestLeaseKeys(large, node, NOW, 8))).toBe(2);
 });
 
-test('a vault with retention’s cached summary still verifies, and has only documented file names', async () => {
+test('the retention cache file does not make a vault fail verification', async () => {
   expect(await requireSummary(small)).toMatchObject({ seq: 40, open: [38, 39, 40], breaks: [9, 10] });
   const { status, findings } = await verifyVault({ vault: small, ...trusted, depth: 'bytes' });
   expect({ status, findings }).toEqual({ status: 'proven', findings: [] });
@@ -87,7 +87,7 @@ test('a vault with retention’s cached summary still verifies, and has only doc
 });
 
 describe('a summary is ignored', () => {
-  test('retention ignores its cached summary if another key has signed it', async () => {
+  test('retention ignores a cached backup list that is signed by an unknown key', async () => {
     const vault = small.copy();
     const { signer } = generateKeys();
     const forged = { ...(await requireSummary(vault)), open: [], signer: await storeSignerPublicKey(vault, signer) };
@@ -100,7 +100,7 @@ describe('a summary is ignored', () => {
     ['changed', (summary: RetentionSummary) => toCanonicalBytes({ ...summary, open: [1, 2, 3] })],
     ['no document', () => Buffer.from('{')],
     ['too large', () => Buffer.alloc(5 * 2 ** 20)],
-  ])('retention ignores its cached summary if that is %s', async (_, spoil) => {
+  ])('retention ignores a corrupt cached backup list (%s)', async (_, spoil) => {
     const vault = small.copy();
     const summary = await requireSummary(vault);
     vault.overwrite(getSummaryKey(summary), spoil(summary));
@@ -108,14 +108,14 @@ describe('a summary is ignored', () => {
     expect((await retain(vault)).expired).toEqual([]);
   });
 
-  test('retention ignores its cached summary if the vault was rolled back and has other manifests now', async () => {
+  test('the retention cache is invalidated if the newest backup was replaced', async () => {
     const vault = small.copy();
     await vault.remove(getManifestKey(node, 40));
     await sealBackups({ vault, keys, node }, [addHours(4)]);
     expect(await readRetentionSummary(vault, node)).toBeUndefined();
   });
 
-  test('in a copied vault, retention ignores its cached summary and finds leftover expired files', async () => {
+  test('retention in a copied vault bypasses the cache, and deletes leftover expired files', async () => {
     const vault = Object.assign(small.copy(), { url: 'memory:copy' });
     const [artifact] = (await readManifest(vault, node, 5))?.value.components[0]?.artifacts ?? [];
     vault.overwrite(artifact?.key ?? '', Buffer.alloc(artifact?.size ?? 0));
@@ -124,7 +124,7 @@ describe('a summary is ignored', () => {
 });
 
 describe('after retention has written a summary', () => {
-  test('retention with a cached summary still sees newer backups, and expires older ones', async () => {
+  test('retention sees backups that were made after its cache was written', async () => {
     const vault = small.copy();
     await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
     expect((await retain(vault, addHours(8))).expired).toEqual(['node-1/38', 'node-1/39']);
@@ -135,7 +135,7 @@ describe('after retention has written a summary', () => {
     ]);
   });
 
-  test('retention with a cached summary still keeps protected backups, and removes old failed runs', async () => {
+  test('retention honors deletion protection that was added after its cache was written', async () => {
     const vault = large.copy();
     const clock = { now: () => NOW };
     await placeRetentionHold({ node, seq: 398, by: 'a test', until: addHours(300) }, { vault, clock });
@@ -163,7 +163,7 @@ describe('after retention has written a summary', () => {
   test.each<[string, (vault: CountingVault) => unknown]>([
     ['missing', (vault) => vault.remove(getManifestKey(node, 5))],
     ['changed', (vault) => vault.overwrite(getManifestKey(node, 5), Buffer.from('{}'))],
-  ])('retention refuses to update its cached summary if an expired backup’s manifest is %s', async (_, spoil) => {
+  ])('refreshing the retention cache fails if an expired backup’s manifest is %s', async (_, spoil) => {
     const vault = small.copy();
     await spoil(vault);
     await sealBackups({ vault, keys, node }, [addHours(180)]);
@@ -177,7 +177,7 @@ describe('after retention has written a summary', () => {
     await expect(choose(vault, 'node-1/38')).rejects.toThrow('does not refer to the manifest before it');
   });
 
-  test('a restore refuses a backup that duplicates the scheduled time of an expired one', async () => {
+  test('a restore refuses an expired backup that was replayed as the newest one', async () => {
     const vault = small.copy();
     const [expired, newest] = await Promise.all([5, 40].map((seq) => readManifest(vault, node, seq)));
     const twin = { ...expired?.value, fence: 2, seq: 41, previous: newest?.sha256 };
@@ -189,7 +189,7 @@ describe('after retention has written a summary', () => {
     await expect(choose(small, 'node-1/5')).rejects.toThrow('retention has removed its files');
   });
 
-  test('a network restore plan still considers expired backups on both sides of a ledger rollback', async () => {
+  test('restore planning also reads the expired backups just before and after a ledger rollback', async () => {
     const options = { vault: small, ...trusted, accept: [], now: NOW };
     const sets = (await readStoredSets(new Set([node]), options, undefined)).get(node);
     expect(sets?.map(({ candidate }) => candidate.seq)).toEqual([9, 10, 38, 39, 40]);

@@ -54,7 +54,7 @@ const proved = (deep: boolean) => {
 describe.each([
   ['verify', false],
   ['verify --deep', true],
-] as const)('%s of a backup of snapshots', (_, deep) => {
+] as const)('%s of a backup made of RDS snapshots', (_, deep) => {
   test('a backup of RDS snapshots verifies without calling RDS, and says what was not checked', async () => {
     const { status, sets } = await proved(deep);
     expect({ status, comparisons: sets[0]?.comparisons }).toEqual({ status: 'proven', comparisons: [] });
@@ -148,7 +148,7 @@ describe('the verdict', () => {
     }
   });
 
-  test('two dumps are compared by their ledger offsets, even if the backup also has a snapshot', () => {
+  test('verify checks the dumps’ ledger offsets in a backup that mixes dumps and snapshots', () => {
     expect(verdict([dump('app', 'seen', 9), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('violated');
     expect(verdict([dump('app', 'seen', 8), snapshot('wallet'), dump('ledger', 'end', 8)])).toBe('proven');
     const unread = { component: 'app', role: 'app', reading: { status: 'unknown', reason: 'a schema' } as const };

@@ -76,7 +76,7 @@ describe('verify --deep', () => {
 });
 
 describe('the verdict that a manifest states', () => {
-  test('verify recomputes a manifest’s consistency result, and tolerates only differences in wording', async () => {
+  test('verify --deep detects a manifest that falsely claims its backup is consistent', async () => {
     const vault = await oneSet({ ...healthy, app: { status: 'unknown', reason: 'a schema of the time' } });
     const manifest = await readManifest(vault, 'toy-1', 1);
     if (manifest?.value.verdict.status !== 'unknown') throw new Error('the toy is unknown');

@@ -26,12 +26,12 @@ async function readThrough(change: (bytes: Uint8Array) => Iterable<Uint8Array>):
   return outcomes;
 }
 
-test('verify records intact and truncated files, but records nothing if the decryption key is missing', async () => {
+test('reading an encrypted backup file records it as intact, or as damaged if truncated', async () => {
   expect(await readThrough((bytes) => [bytes])).toEqual(['whole']);
   expect(await readThrough((bytes) => [bytes.subarray(0, 200_000)])).toEqual(['damaged']);
 });
 
-test.each([0, 50, 200_000])('a connection that breaks after %d bytes is not reported as damage', async (count) => {
+test.each([0, 50, 200_000])('a connection reset after %d bytes does not mark a backup file as damaged', async (count) => {
   const outcomes = await readThrough(function* (bytes) {
     yield bytes.subarray(0, count);
     throw new VaultUnavailable('the connection was reset', 'Run again.');
@@ -56,7 +56,7 @@ test('a backup is recorded as verified only if all its files were read', async (
   );
 });
 
-test('verified consecutive block files are recorded as one block range', async () => {
+test('verification results for adjacent block files are merged into one block range', async () => {
   const checks = ['0-9', '20-29', '10-19', '40-49'].map(
     (blocks): FileCheck => ({ file: `chain/one/slot-block-${blocks}.rlp.gz`, outcome: 'whole' }),
   );

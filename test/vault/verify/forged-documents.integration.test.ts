@@ -322,7 +322,7 @@ describe('documents signed by someone who has the signing key', () => {
     expect(codes(report)).toEqual([]);
   });
 
-  test('verify passes, with a note, if a validator no longer confirms the blocks being backed up', async () => {
+  test('a chain backup verifies, with a note, if one validator stopped confirming its blocks', async () => {
     const vault = await changed(
       saying<ChainAgreement>(
         agreement,
@@ -430,7 +430,7 @@ describe('a vault of a newer format', () => {
     expect(await prove(vault)).toMatchObject({ status: 'unknown', sets: [], findings: [{ code: 'FORMAT_UNKNOWN' }] });
   });
 
-  test('verify checks the version 1 part of a vault with a newer format, and is inconclusive overall', async () => {
+  test('verify is inconclusive for a vault that was partly upgraded to a newer format', async () => {
     const vault = await changed((objects) => {
       objects.set('format-2.json', Buffer.from('{"from":"2027-01-01"}'));
     });

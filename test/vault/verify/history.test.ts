@@ -35,7 +35,7 @@ const codes = ({ chains, findings }: VerifyReport) =>
   [...findings, ...chains.flatMap((chain) => chain.findings)].map(({ code }) => code);
 
 describe('the history of a chain', () => {
-  test('a chain’s history verifies up to its newest block, and abandoned blocks are counted separately', async () => {
+  test('a chain backup that has orphaned blocks verifies up to its newest block', async () => {
     const report = await prove(fixture.vault);
     expect(codes(report)).toEqual([]);
     expect(report.status).toBe('proven');
@@ -44,7 +44,7 @@ describe('the history of a chain', () => {
     expect((await prove(fixture.vault, { expectHead: report.heads[0]?.sha256 })).status).toBe('proven');
   });
 
-  test('a chain’s history is unverified without a key, and fails verification with a wrong one', async () => {
+  test('a chain backup does not verify with a missing or wrong public key', async () => {
     expect((await prove(fixture.vault, { publicKeys: [] })).status).toBe('unknown');
     const other = await prove(fixture.vault, { publicKeys: [generateKeys().publicKey] });
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
@@ -122,7 +122,7 @@ describe('the history of a chain', () => {
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
 
-  test('if two files have the same blocks, verify reads the later backup’s file last', async () => {
+  test('if two backups have the same blocks, verify --deep checks the later backup’s file', async () => {
     const middle = await record('two-block-4-7');
     const last = await record('two-block-8-11');
     const left = await record('one-block-4-7');

@@ -45,11 +45,11 @@ test('verify says that it skips a Core Lightning node’s replicated changes', a
   expect((await limits({ vault })).skipped).toContain('LIGHTNING');
 });
 
-test('verify lists the claims in a vault that it cannot check independently', async () => {
+test('verify lists what it has to take on trust, such as backup dates', async () => {
   expect((await limits()).claimed).toEqual(['DATES', 'CONTENTS', 'NOTES', 'ACTS', 'VALIDATORS', 'RUNS']);
 });
 
-test('a volume snapshot is reported as not checked', async () => {
+test('verify says that it has not checked a backup’s volume snapshot', async () => {
   const vault = TimedVault.of(fixture.vault);
   await forgeDocument<Manifest>(vault.objects, fixture.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
     facts: { ...facts, [`app.${VOLUME_FACT}`]: 'eu-west-1/snap-1' },

@@ -66,7 +66,7 @@ describe('verify reads the records of a ledger’s own commands', () => {
     return stored;
   };
 
-  test('untouched Splice data snapshots and stored lists of a Canton node’s keys pass verification', async () => {
+  test('unmodified Splice data snapshots and Canton key inventories pass verification', async () => {
     expect(await codes()).toEqual([]);
     expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY', 'NO_PUBLIC_KEY']);
   });
@@ -97,7 +97,7 @@ describe('verify reads the records of a ledger’s own commands', () => {
     ['a record under a later time', () => move(RECORD.slice(0, -5), RECORD.replace('1.json', '2')), 'LINK_FOREIGN'],
     ['keys that were changed', edit(SEEN, { keys: { participant: ['1220'] } }), 'SIGNATURE_MISSING'],
     ['keys under another slot', () => move(SEEN.slice(0, -5), SEEN.replace('slot.json', 'other')), 'LINK_FOREIGN'],
-  ])('verifying Splice data snapshots and stored lists of a Canton node’s keys detects %s', async (_, harm, code) => {
+  ])('verifying Splice data snapshots and Canton key inventories detects %s', async (_, harm, code) => {
     harm();
     expect(await codes()).toContain(code);
   });

@@ -8,7 +8,7 @@ import { verifySets, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-test('verifying some nodes gives the same results as the whole vault, and reads each backup once', async () => {
+test('verifying selected nodes gives the same results for them as verifying the whole vault', async () => {
   const memory = new MemoryVault();
   const keys = generateKeys();
   await initOrAssertVaultNetwork(memory, NetworkName.parse('toy-net'));

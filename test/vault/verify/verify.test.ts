@@ -34,7 +34,7 @@ describe('verify', () => {
     expect(report.heads).toEqual([{ node: 'toy-1', seq: 3, sha256: expect.stringMatching(/^[0-9a-f]{64}$/) }]);
   });
 
-  test('verify passes nothing without an external public key, even if the vault contains one', async () => {
+  test('verify does not trust a public key that comes only from the vault itself', async () => {
     const { vault } = await threeSets();
     expect((await prove(vault, undefined)).status).toBe('unknown');
   });
@@ -90,7 +90,7 @@ describe('verify', () => {
     expect((await prove(vault, keys, { expectHead: head })).status).toBe('proven');
   });
 
-  test('verify does not pass if the newest manifest is missing although its run has finished', async () => {
+  test('verify is inconclusive if the newest finished backup’s manifest is missing', async () => {
     const { vault, keys } = await threeSets();
     vault.objects.delete('sets/toy-1/manifests/00000003.json');
     const report = await prove(vault, keys);

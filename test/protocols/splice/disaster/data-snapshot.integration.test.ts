@@ -344,7 +344,7 @@ describe('splice data-snapshot', () => {
     expect(stored()).toEqual([]);
   });
 
-  test('removing data snapshots also removes an interrupted run’s leftovers, but not a running one’s files', async () => {
+  test('deleting a Splice data snapshot also cleans up old orphaned dumps, but not recent ones', async () => {
     const { records } = fixture.ports();
     for (const day of ['21', '23']) {
       const name = `data-snapshots/validator-1/2026-12-${day}T230000.000Z.dump`;

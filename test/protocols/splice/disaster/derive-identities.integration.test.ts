@@ -159,7 +159,7 @@ describe('splice derive-identities', () => {
     expect(Buffer.from(authorizedStoreSnapshot, 'base64').toString('latin1')).toBe(`\n\x66\n\x64${item}\x10\x1e`);
   });
 
-  test('derive-identities uses only the key transactions that the participant itself signed, in order', async () => {
+  test('derive-identities exports only the participant’s own accepted key transactions', async () => {
     const snapshot = await snapshotOf([
       transaction(10, OWNER_TO_KEY),
       transaction(9, OWNER_TO_KEY, { valid_until: '2000000' }),
@@ -241,7 +241,7 @@ describe('splice derive-identities', () => {
     await expect(readFile(join(fixture.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('derive-identities says what to do if the backup has a snapshot of RDS', async () => {
+  test('derive-identities refuses an RDS snapshot, and advises restoring it to a new instance', async () => {
     const set = { node: 'validator-1', seq: 12 } as unknown as Manifest;
     const captured = async () => ({
       set,

@@ -93,7 +93,7 @@ describe('splice recover', () => {
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
-  test('splice recover adds no migration id to a complete start command, since that would select another database', async () => {
+  test('splice recover does not add a migration id to a fully configured start.sh command', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
     const { text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
@@ -144,7 +144,7 @@ describe('splice recover', () => {
       ['-p old', ['old'], { partyHint: 'acme-1' }, 'the party hint is acme-1 as given, but old in'],
       ['-p acme-$N', ['acme-1'], {}, 'reading the party hint'],
     ])(
-      'the party hint is added after the config’s %s in the start command',
+      'splice recover overrides %s in the start.sh command with the correct party hint',
       async (option, hints, options, warning) => {
         const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
         expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
@@ -239,7 +239,7 @@ describe('splice recover', () => {
   });
 
   test.each(['utf8', 'utf16le'] as const)(
-    'splice recover reserves no participant id if the identities file is %s with a byte order mark',
+    'splice recover refuses an identities file in %s with a byte order mark',
     async (encoding) => {
       await writeFile(
         join(fixture.folder, 'saved.json'),

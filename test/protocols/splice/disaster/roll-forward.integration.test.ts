@@ -90,17 +90,17 @@ describe('splice roll-forward', () => {
       'UNKNOWN',
       'unknown',
     ],
-  ])('roll-forward returns the right result code when %s', async (_, given, more, code, status) => {
+  ])('splice roll-forward reports the synchronizer upgrade’s status when %s', async (_, given, more, code, status) => {
     expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
   });
 
-  test('roll-forward prints no console command while events still arrive', async () => {
+  test('splice roll-forward prints no upgrade command while the participant is catching up', async () => {
     const { data, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
     expect(data['steps']).toEqual([]);
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
 
-  test('roll-forward waits only for the lost synchronizer, not the participant’s other ones', async () => {
+  test('splice roll-forward ignores traffic on the participant’s other synchronizers', async () => {
     let busy = T;
     const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
@@ -117,7 +117,7 @@ describe('splice roll-forward', () => {
     expect({ code, synchronizer: data['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 
-  test('roll-forward uses the operator’s successor synchronizer when Scan names none', async () => {
+  test('splice roll-forward uses --successor if Scan announces no new synchronizer', async () => {
     expect(await run({ successor: 404 }, receiving([OLD, T]), { successor: NEW })).toMatchObject({ code: 'READY' });
   });
 
@@ -126,7 +126,7 @@ describe('splice roll-forward', () => {
     ['the successor of another network', {}, { successor: NEW.replace('global', 'other') }, 'SuccessorRefused'],
     ['something else than an id', {}, { successor: 'x"y' }, 'SuccessorRefused'],
     ['a watch without end', {}, { watch: 'long' }, 'WatchRefused'],
-  ])('roll-forward refuses %s', async (_, given, options, name) => {
+  ])('splice roll-forward gives a usage error for %s', async (_, given, options, name) => {
     expect(await captureRejection(run(given, receiving([OLD, T]), options))).toMatchObject({ name, kind: 'usage' });
   });
 });
