@@ -13,7 +13,7 @@ export const getAwsTarget = ({ aws }: Pick<Config, 'aws'>): AwsTarget | undefine
 const TAG_PRIORITY = 90;
 
 /** Adds the config's tags, and warns if the stack is in another account or Region. */
-export function applyTagsAndWarnOfTargetMismatch(construct: Construct, target: AwsTarget | undefined): void {
+export function applyAwsTarget(construct: Construct, target: AwsTarget | undefined): void {
   if (target === undefined) return;
   for (const [key, value] of Object.entries(target.tags ?? {})) {
     Tags.of(construct).add(key, value, { priority: TAG_PRIORITY });

@@ -27,7 +27,7 @@ export function ensureStepBundleFolder(stepName: string, outdir: string = join(R
 }
 
 /** Copies a step's bundle to `targetFolder` and adds `listFileContent` as canonical JSON, so that key order does not affect the asset. */
-export function copyBundleAndAddListFile(stepName: string, listFileContent: object, targetFolder: string): string {
+export function stageBundle(stepName: string, listFileContent: object, targetFolder: string): string {
   rmSync(targetFolder, { recursive: true, force: true });
   cpSync(ensureStepBundleFolder(stepName), targetFolder, { recursive: true });
   writeFileSync(join(targetFolder, LIST_FILE), toCanonicalBytes(listFileContent));

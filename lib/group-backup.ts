@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { markPartAdded, type RequiredPart, warnOfMissingParts } from './app/own-app.ts';
-import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from './aws-target.ts';
+import { type AwsTarget, addStackOutput, applyAwsTarget } from './aws-target.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
 import type { Settings } from './props.ts';
 import { PublishedConfig } from './published-config.ts';
@@ -24,7 +24,7 @@ export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props);
     addRemarks(this, props.remarks ?? []);
-    applyTagsAndWarnOfTargetMismatch(this, props.aws);
+    applyAwsTarget(this, props.aws);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;

@@ -9,7 +9,7 @@ import { Construct } from 'constructs';
 import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
-import { copyBundleAndAddListFile, ensureStepBundleFolder } from './bundle-step.ts';
+import { ensureStepBundleFolder, stageBundle } from './bundle-step.ts';
 import { addRolePermission } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
 import { PropsInvalid } from './props-invalid.ts';
@@ -147,7 +147,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     if (this.node.tryGetContext(UNBUNDLED) === true) return NO_CODE;
     if (list === undefined) return Code.fromAsset(ensureStepBundleFolder(this.step.name));
     const folder = join(Stage.of(this)?.outdir ?? 'cdk.out', 'listed', this.node.addr);
-    return Code.fromAsset(copyBundleAndAddListFile(this.step.name, list, folder));
+    return Code.fromAsset(stageBundle(this.step.name, list, folder));
   }
 
   /** A state that calls this step, and stores its output in the run's state under the step's name. */

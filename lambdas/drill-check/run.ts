@@ -43,7 +43,7 @@ export async function run(input: DrillCheckInput, ports: DrillCheckPorts): Promi
   const { vault, clock, signer } = ports;
   const steps = createStepRecorder(clock);
   const since = clock.now();
-  const set = await loadAndVerifyDrilledSet(input, ports);
+  const set = await loadDrilledSet(input, ports);
   await steps.run('prove the set', since, async () => evaluateSetFindings(set));
   await runRestoreChecks(set, input, steps, ports);
   const inRds = set.manifest.value.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey));
@@ -69,7 +69,7 @@ export async function run(input: DrillCheckInput, ports: DrillCheckPorts): Promi
   return { outcome, record, text: text.slice(0, 2000) };
 }
 
-async function loadAndVerifyDrilledSet(
+async function loadDrilledSet(
   { node, seq }: DrillCheckInput,
   { vault, signer, lookupProtocol }: DrillCheckPorts,
 ): Promise<DrilledSet> {

@@ -47,7 +47,7 @@ export async function run(
   await assertAndRenewLease(ports, attempt);
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
   const source = await ports.openChain(run.node);
-  const expected = await fetchAndCheckRangeBoundaryHashes(range, agreement, source, ports.signal);
+  const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
   const found = await reuseOrExportChainFile(expected, agreement, source, ports);
   await assertAndRenewLease(ports, attempt);
   await writeChainRecord(found, agreement, source, ports);
@@ -56,7 +56,7 @@ export async function run(
 }
 
 /** Fetches the hashes at both ends of the range, and checks them against the agreed blocks. */
-async function fetchAndCheckRangeBoundaryHashes(
+async function fetchExpectedRange(
   { start, end }: { readonly start: number; readonly end: number },
   { base, evidence }: ChainAgreement,
   { monitor }: ChainSource,

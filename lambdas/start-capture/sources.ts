@@ -63,7 +63,7 @@ function createHttpCaptureSource(source: FetchedSource, deps: CaptureDeps): Depl
 function createAbsentIdentitiesSource(source: KeptIdentities, deps: CaptureDeps): DeployedSource {
   const { keptElsewhere, participant } = source;
   const recordIdentitiesKeptElsewhere = async (_store: StoreBytes, order: CaptureOrder) =>
-    fetchAndAddScanNotes(await storeAbsentIdentitiesMarker(order, { keptElsewhere }, participant, deps), source, deps);
+    withScanNotes(await storeAbsentIdentitiesMarker(order, { keptElsewhere }, participant, deps), source, deps);
   return createLambdaSource(
     { kind: 'identities', at: `kept elsewhere: ${keptElsewhere}`, take: recordIdentitiesKeptElsewhere },
     deps,
@@ -98,10 +98,10 @@ async function captureNodeIdentities(
     store,
     recordAbsence,
   );
-  return fetchAndAddScanNotes(captured, source, deps);
+  return withScanNotes(captured, source, deps);
 }
 
-async function fetchAndAddScanNotes(
+async function withScanNotes(
   captured: Captured,
   source: IdentitiesSource | KeptIdentities,
   deps: CaptureDeps,

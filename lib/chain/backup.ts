@@ -9,7 +9,7 @@ import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, addStackOutput, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
+import { type AwsTarget, addStackOutput, applyAwsTarget } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
@@ -77,7 +77,7 @@ export class ChainBackup extends Construct {
       part: [node],
       workflow: { stateMachine: this.stateMachine, failRun: this.steps.failRun.lambda },
     });
-    applyTagsAndWarnOfTargetMismatch(this, props.aws);
+    applyAwsTarget(this, props.aws);
     if (vpc !== undefined)
       addStackOutput(this, 'Endpoints', listChainVpcEndpoints(Stack.of(this).region, members).join(', '));
     new CfnOutput(this, 'ChainArn', { value: this.stateMachine.stateMachineArn });

@@ -8,7 +8,7 @@ import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, applyTagsAndWarnOfTargetMismatch, getAwsTarget } from '../aws-target.ts';
+import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../aws-target.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { IsolatedNetwork } from './isolated-network.ts';
@@ -54,7 +54,7 @@ export class Drills extends Construct {
   constructor(scope: Construct, id: string, props: DrillsProps) {
     super(scope, id);
     const { storage, watch, nodes, everyDays, decrypts = false } = props;
-    applyTagsAndWarnOfTargetMismatch(this, props.aws);
+    applyAwsTarget(this, props.aws);
     markPartAdded(storage, 'drills');
     this.network = new IsolatedNetwork(this, 'Network', { zones: nodes.some(({ clusters }) => clusters) ? 3 : 2 });
     this.steps = new DrillSteps(this, 'Steps', { storage, network: this.network, everyDays, decrypts });

@@ -18,7 +18,7 @@ import { getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts
 import { ROUTES, type Route } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
+import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { addRolePermission } from '../grants.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -56,7 +56,7 @@ export class MemberApi extends Construct {
   constructor(scope: Construct, id: string, { storage, members, chains, aws, logs = false }: MemberApiProps) {
     super(scope, id);
     markPartAdded(storage, 'member-api');
-    applyTagsAndWarnOfTargetMismatch(this, aws);
+    applyAwsTarget(this, aws);
     const deliveries = buildStateMachineArn(this, getDeliveryDispatchMachineName(storage.network));
     this.step = new StepLambda(this, 'Answer', {
       step: memberApi,

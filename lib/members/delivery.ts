@@ -7,7 +7,7 @@ import type { MemberId } from '../../src/core/members/members.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, applyTagsAndWarnOfTargetMismatch } from '../aws-target.ts';
+import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
@@ -44,7 +44,7 @@ export class Delivery extends Construct {
     super(scope, id);
     markPartAdded(storage, 'delivery');
     const { network } = storage;
-    applyTagsAndWarnOfTargetMismatch(this, aws);
+    applyAwsTarget(this, aws);
     const off = [...none];
     const memberMachine = buildStateMachineArn(this, getMemberDeliveryMachineName(network));
     this.listMembers = new ListMembers(this, storage, memberMachine, { off });

@@ -7,7 +7,7 @@ import type { Config } from '../../src/config/schema.ts';
 import { getReportRoleName } from '../../src/core/deployed-names.ts';
 import type { PeriodUnit } from '../../src/core/report/period.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, applyTagsAndWarnOfTargetMismatch, getAwsTarget } from '../aws-target.ts';
+import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../aws-target.ts';
 import { allowReadingSecondVault, REPORT_READER } from '../copies/readers.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
@@ -36,7 +36,7 @@ export class Reports extends Construct {
 
   constructor(scope: Construct, id: string, { storage, every, policy, second, aws }: ReportsProps) {
     super(scope, id);
-    applyTagsAndWarnOfTargetMismatch(this, aws);
+    applyAwsTarget(this, aws);
     markPartAdded(storage, 'reports');
     this.step = new StepLambda(this, 'WriteReport', {
       step: writeReport,

@@ -1,5 +1,5 @@
 /** Like `Promise.all`, but the first failure aborts `failureController` and is thrown only after every task has settled. */
-export async function awaitAllAndAbortOnFailure<const Tasks extends readonly Promise<unknown>[]>(
+export async function awaitAllOrAbort<const Tasks extends readonly Promise<unknown>[]>(
   tasks: Tasks,
   failureController: AbortController,
 ) {

@@ -55,25 +55,25 @@ export const createLambdaExecutionsClient = (stateMachineArn: string, settings: 
   createExecutionsClient(new SFNClient({ ...STEP_LIMITS, ...settings }), stateMachineArn);
 
 function createExecutionsClient(client: SFNClient, machine: string): Executions {
-  const callAndTranslateErrors = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
+  const callMachine = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
   return {
     start: async (name, input) => {
       const command = new StartExecutionCommand({ stateMachineArn: machine, name, input: JSON.stringify(input) });
-      const { executionArn } = await callAndTranslateErrors(() => client.send(command));
+      const { executionArn } = await callMachine(() => client.send(command));
       return String(executionArn);
     },
     describe: async (executionArn) => {
       const command = new DescribeExecutionCommand({ executionArn });
-      return toExecution(await callAndTranslateErrors(() => ignoreMissingExecution(() => client.send(command))));
+      return toExecution(await callMachine(() => ignoreMissingExecution(() => client.send(command))));
     },
-    listRunning: () => callAndTranslateErrors(() => listRunningExecutions(client, machine)),
+    listRunning: () => callMachine(() => listRunningExecutions(client, machine)),
     redrive: async (executionArn) => {
-      await callAndTranslateErrors(() => client.send(new RedriveExecutionCommand({ executionArn })));
+      await callMachine(() => client.send(new RedriveExecutionCommand({ executionArn })));
     },
     // A just-started execution may be missing: "This operation is eventually consistent" (DescribeExecution, API
     // reference).
     listEnteredStates: async (executionArn, afterEventId, limit) =>
-      (await callAndTranslateErrors(() =>
+      (await callMachine(() =>
         ignoreMissingExecution(() => listEnteredStates(client, executionArn, afterEventId, limit)),
       )) ?? [],
   };

@@ -256,11 +256,11 @@ function createTimeoutAbortSignal(
   const forwardAbort = () => controller.abort(signal?.reason);
   if (signal?.aborted === true) forwardAbort();
   signal?.addEventListener('abort', forwardAbort, { once: true });
-  const clearTimerAndAbortListener = () => {
+  const cleanUp = () => {
     clearTimeout(timer);
     signal?.removeEventListener('abort', forwardAbort);
   };
-  return { signal: controller.signal, clear: clearTimerAndAbortListener };
+  return { signal: controller.signal, clear: cleanUp };
 }
 
 const TLS_CODES = /^(?:ERR_TLS|ERR_SSL|EPROTO|CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|INVALID_CA)/;

@@ -38,7 +38,7 @@ export async function* encryptStream(
   let used = 0;
   for await (const { bytes, last } of splitIntoFixedChunks(source, CHUNK_BYTES)) {
     const cipher = createChunkCipher(streamKey, nonces(last));
-    used += copyIntoBatchAndFreeSource(batch, used, cipher.update(bytes));
+    used += moveIntoBatch(batch, used, cipher.update(bytes));
     cipher.final();
     used += cipher.getAuthTag().copy(batch, used);
     if (last || used === batch.length) {
@@ -99,7 +99,7 @@ function createNonceCounter(): (last: boolean) => Uint8Array {
   };
 }
 
-function copyIntoBatchAndFreeSource(batch: Buffer, batchOffset: number, bytes: Buffer): number {
+function moveIntoBatch(batch: Buffer, batchOffset: number, bytes: Buffer): number {
   const length = bytes.copy(batch, batchOffset);
   detachChunkBuffer(bytes);
   return length;

@@ -22,7 +22,7 @@ export async function assertFileSystemSupportsVault(path: string): Promise<void>
   const found = await ignoreOrTranslateDiskErrors(path, NOT_FOUND_CODES, lstat(unfinished));
   const folder = found?.isDirectory() === true ? unfinished : await findNearestExistingPath(path);
   const getProbePath = (name: string) => join(folder, `${PROBE_PREFIX}${name}-${randomUUID()}`);
-  await createAndRemoveFile(folder, getProbePath('try'));
+  await probeFileCreation(folder, getProbePath('try'));
   const timed = getProbePath('2026-11-21T08:00:00Z');
   if (!(await canCreateFile(timed))) throw createNoColonsError(folder);
   const long = getProbePath('long').padEnd(folder.length + 1 + MAX_NAME_LENGTH, 'x');
@@ -42,7 +42,7 @@ async function assertFolderOrMissing(path: string): Promise<void> {
   if (!target.isDirectory()) throw new VaultUnfit(`${path} is a file, not a folder`, 'Name a folder.');
 }
 
-async function createAndRemoveFile(folder: string, path: string): Promise<void> {
+async function probeFileCreation(folder: string, path: string): Promise<void> {
   await translateDiskErrors(folder, createEmptyFile(path));
   await translateDiskErrors(folder, unlink(path));
 }

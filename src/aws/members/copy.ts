@@ -3,7 +3,7 @@ import pLimit from 'p-limit';
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
-import { awaitAllAndAbortOnFailure } from '../await-all.ts';
+import { awaitAllOrAbort } from '../await-all.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
 import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { type PartRange, splitIntoParts } from '../s3/part-sizes.ts';
@@ -25,7 +25,7 @@ export async function copySealedObject(
   request: PutRequest,
 ): Promise<Stored> {
   const { item } = request;
-  const source = await statAndVerifySealedObject(target, vaultBucket, item);
+  const source = await requireSealedObject(target, vaultBucket, item);
   try {
     return await copyViaMultipartUpload(target, source, request);
   } catch (error) {
@@ -52,11 +52,7 @@ export async function copyVaultObjectIfPresent(
 }
 
 /** Rejects with `HistoryDamaged` if the object is missing, or if its size or digest is not the sealed one. */
-async function statAndVerifySealedObject(
-  target: MemberBucket,
-  bucket: S3Bucket,
-  item: Deliverable,
-): Promise<CopySource> {
+async function requireSealedObject(target: MemberBucket, bucket: S3Bucket, item: Deliverable): Promise<CopySource> {
   const found = await statVaultObject(target, bucket, item.key);
   if (found === undefined) throw createMissingObjectError(item);
   const sealed = toBase64Digest(item);
@@ -103,7 +99,7 @@ async function copyViaMultipartUpload(
     const parts = splitIntoParts(source.size).map((part) =>
       limit(() => copyPart(target, source, { upload, part }, stopSignal)),
     );
-    const copied = await awaitAllAndAbortOnFailure(parts, failed);
+    const copied = await awaitAllOrAbort(parts, failed);
     signal.throwIfAborted();
     return completeUploadIfKeyAbsent(target, upload, copied);
   }).catch((error: unknown) => {

@@ -31,11 +31,7 @@ export async function streamMemberObjectIfReadable(
 }
 
 /** Whether we can read a canary back as it was written. */
-export async function writeCanaryAndCheckReadBack(
-  target: MemberBucket,
-  now: Date,
-  signal: AbortSignal,
-): Promise<boolean> {
+export async function probeReadBack(target: MemberBucket, now: Date, signal: AbortSignal): Promise<boolean> {
   const canary = createTimestampedCanary(now);
   await writeCanary(target, canary, signal);
   const chunks = await streamMemberObjectIfReadable(target, canary.key, signal);

@@ -6,7 +6,7 @@ import { assertValidBucketSettings, type MemberBucket, type RetryPacing, type S3
 import { probeMemberBucketForFaults } from './check.ts';
 import { copySealedObject } from './copy.ts';
 import { translateMemberS3Error } from './errors.ts';
-import { streamMemberObjectIfReadable, writeCanaryAndCheckReadBack } from './read.ts';
+import { probeReadBack, streamMemberObjectIfReadable } from './read.ts';
 import { type Body, MAX_SINGLE_PUT_BYTES, uploadIfAbsent } from './stream.ts';
 
 export type { RetryPacing, S3DestinationOptions } from './bucket.ts';
@@ -35,7 +35,7 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
     check: (signal) =>
       probeMemberBucketForFaults({ ...target, client: prober }, { from, now: clock.now(), wasSound, signal }),
     read: (key, signal) => streamMemberObjectIfReadable({ ...target, client: reader }, key, signal),
-    mayRead: (signal) => writeCanaryAndCheckReadBack({ ...target, client: reader }, clock.now(), signal),
+    mayRead: (signal) => probeReadBack({ ...target, client: reader }, clock.now(), signal),
   };
 }
 

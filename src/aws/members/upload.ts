@@ -85,7 +85,7 @@ export async function completeUploadIfKeyAbsent(
     return parseWriteResponse(target, response);
   } catch (error) {
     if (getHttpStatus(error) !== 412) throw error;
-    const gone = await abortUploadAndCheckIfAlreadyGone(target, upload);
+    const gone = await abortFindsUploadGone(target, upload);
     if (sent === 1 || !gone) return { outcome: 'there' };
     const { encryption } = upload;
     return { outcome: 'written', ...(encryption === undefined ? {} : { encryption }) };
@@ -93,7 +93,7 @@ export async function completeUploadIfKeyAbsent(
 }
 
 /** Aborts an upload, and returns true if it was already gone. Never retries: a retry would see the first abort. */
-async function abortUploadAndCheckIfAlreadyGone(target: MemberBucket, { at }: MemberUpload): Promise<boolean> {
+async function abortFindsUploadGone(target: MemberBucket, { at }: MemberUpload): Promise<boolean> {
   try {
     await target.client.send(new AbortMultipartUploadCommand(at));
     return false;

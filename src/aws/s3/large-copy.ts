@@ -4,7 +4,7 @@ import { CompleteMultipartUploadCommand, HeadObjectCommand, UploadPartCopyComman
 import pLimit from 'p-limit';
 import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
 import type { LargeCopy } from '../../vault/copies/copy-object.ts';
-import { awaitAllAndAbortOnFailure } from '../await-all.ts';
+import { awaitAllOrAbort } from '../await-all.ts';
 import {
   type CopySource,
   createS3BucketContext,
@@ -115,7 +115,7 @@ async function copyIfDigestMatches(
     );
     const reading: Promise<Digests> =
       storedCrc32 === undefined ? computeDigests(source, signal) : Promise.resolve({ crc32: storedCrc32 });
-    const [digests, ...Parts] = await awaitAllAndAbortOnFailure([reading, ...copying], failed);
+    const [digests, ...Parts] = await awaitAllOrAbort([reading, ...copying], failed);
     // If these parts do not make the object, no later call can use them either.
     isUploadKept = false;
     if (sha256 !== undefined && (digests.sha256 ?? sha256) !== sha256) return false;

@@ -40,7 +40,7 @@ async function runBeginKeyRotation(cli: CliContext, flags: BeginFlags): Promise<
     },
   });
   return {
-    ...toSafeToRevokeExitAndCode(result.check),
+    ...toRotationOutcome(result.check),
     data: toRotationBeginJson(result),
     schema: RotationBeginJson,
     text: formatRotationCheck(result.check, result.key),
@@ -52,10 +52,10 @@ async function runKeyRotationStatus(cli: CliContext, flags: RotationStatusReques
   const json = { data: toRotationStatusJson(result), schema: RotationStatusJson };
   if (result.check === undefined)
     return { exit: 1, code: 'NO_ROTATION', ...json, text: formatNoRotationBackupWarning(result.node) };
-  return { ...toSafeToRevokeExitAndCode(result.check), ...json, text: formatRotationCheck(result.check) };
+  return { ...toRotationOutcome(result.check), ...json, text: formatRotationCheck(result.check) };
 }
 
-const toSafeToRevokeExitAndCode = ({ blockers }: RotationCheck): Pick<CommandResult, 'exit' | 'code'> => ({
+const toRotationOutcome = ({ blockers }: RotationCheck): Pick<CommandResult, 'exit' | 'code'> => ({
   exit: pickWorstExitCode(blockers.map(({ kind }) => KIND_EXIT_CODES[kind])),
   code: blockers.length === 0 ? 'SAFE_TO_REVOKE' : 'NOT_SAFE_TO_REVOKE',
 });

@@ -6,7 +6,7 @@ import { runBackupCommand } from '../commands/sets/backup.ts';
 import { runBackupPlanCommand } from '../commands/sets/plan.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { runChainBackupDemo } from './chain.ts';
-import { backUpInWrongOrderAndVerify, flipBitInVaultCopyAndVerify } from './damage.ts';
+import { demonstrateBitFlip, demonstrateWrongOrder } from './damage.ts';
 import { prepareForConsole } from './finish.ts';
 import { runPastDays } from './history.ts';
 import { DemoJson, toDemoJson } from './json.ts';
@@ -74,11 +74,11 @@ async function runDemoParts(
   const verify = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
   addRow(summary.formatVerifyRow());
   const flipped = await runDamageStepExpectingFailure('a copy of the vault with one wrong bit', cli, () =>
-    flipBitInVaultCopyAndVerify(setup),
+    demonstrateBitFlip(setup),
   );
   addRow(summary.formatDamageRow('one wrong bit', flipped));
   const reversed = await runDamageStepExpectingFailure('a backup taken in the wrong order', cli, () =>
-    backUpInWrongOrderAndVerify(setup),
+    demonstrateWrongOrder(setup),
   );
   addRow(summary.formatDamageRow('wrong order', reversed));
   const drillFlags = { node: VALIDATOR_NODE, identity: DEMO_FILES.identity };

@@ -18,7 +18,7 @@ import type { DemoDamage } from './results.ts';
 import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 /** Flips one bit in the middle of the participant's dump, in a copy of the vault. */
-export async function flipBitInVaultCopyAndVerify({ cli }: DemoSetup): Promise<DemoDamage> {
+export async function demonstrateBitFlip({ cli }: DemoSetup): Promise<DemoDamage> {
   return withTemporaryVaultPath(async (vault) => {
     await cp(join(cli.cwd, DEMO_FILES.vault), vault, { recursive: true });
     const { manifest } = await requireSetBySelector(createFolderVault(vault), 'latest');
@@ -34,7 +34,7 @@ export async function flipBitInVaultCopyAndVerify({ cli }: DemoSetup): Promise<D
  * Captures a set in the wrong order while the app keeps writing, like a tool that ignores the order. Sealing
  * succeeds, and `verify` must find the violation.
  */
-export async function backUpInWrongOrderAndVerify({ cli, network, dumper = PG_DUMP }: DemoSetup): Promise<DemoDamage> {
+export async function demonstrateWrongOrder({ cli, network, dumper = PG_DUMP }: DemoSetup): Promise<DemoDamage> {
   return withTemporaryVaultPath(async (vault) => {
     const ctx = await loadContext(cli);
     const elsewhere = { ...ctx, config: { ...ctx.config, vault: { folder: vault } } };

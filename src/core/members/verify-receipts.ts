@@ -101,13 +101,7 @@ function verifyDeliveredObjects(
   const createViolationIfAnyKeys = (code: string, keys: readonly string[], problemDescription: string): Finding[] =>
     keys.length === 0
       ? []
-      : [
-          createViolation(
-            code,
-            receiptKey,
-            `${receiptKey} lists ${problemDescription}: ${formatFirstKeyAndRestCount(keys)}`,
-          ),
-        ];
+      : [createViolation(code, receiptKey, `${receiptKey} lists ${problemDescription}: ${abbreviateKeys(keys)}`)];
   return [
     ...createViolationIfAnyKeys('DELIVERED_WRONG', wrong, 'objects with other bytes than in this vault’s history'),
     ...createViolationIfAnyKeys('DELIVERED_TWICE', twice, 'objects that were listed before, and counts them again'),
@@ -118,11 +112,11 @@ function verifyDeliveredObjects(
 /** Reports `unknown`, not a violation: the newest manifests may have been removed, or not copied here yet. */
 const createUnlistedObjectsFindings = (receiptKey: string, keys: readonly string[]): Finding[] => {
   if (keys.length === 0) return [];
-  const text = `${receiptKey} lists objects that no manifest here has: removed, or not copied yet (${formatFirstKeyAndRestCount(keys)})`;
+  const text = `${receiptKey} lists objects that no manifest here has: removed, or not copied yet (${abbreviateKeys(keys)})`;
   return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about: receiptKey, text }];
 };
 
-const formatFirstKeyAndRestCount = ([first = '', ...more]: readonly string[]): string =>
+const abbreviateKeys = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first} and ${more.length} more`;
 
 /** Chain files have their own position in a cursor, because they may lag behind the other objects. */
@@ -181,7 +175,7 @@ function verifyCursors(
     }
     if (missing.length > 0)
       addWrongCursorViolation(
-        `says that the member has all of ${node} up to manifest ${cursor.seq}, but no receipt lists ${formatFirstKeyAndRestCount(missing)}`,
+        `says that the member has all of ${node} up to manifest ${cursor.seq}, but no receipt lists ${abbreviateKeys(missing)}`,
       );
   }
   return found;
@@ -215,7 +209,7 @@ function verifyTrustList(
     createViolation(
       'TRUST_WRONG',
       receiptKey,
-      `${receiptKey} and the receipts before it disagree whether the member has ${formatFirstKeyAndRestCount(wrong)}`,
+      `${receiptKey} and the receipts before it disagree whether the member has ${abbreviateKeys(wrong)}`,
     ),
   ];
 }

@@ -22,12 +22,12 @@ import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capt
 import { withServiceStopped } from './capture/halts.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
 import { createValidatingPositionReader } from './capture/positions.ts';
-import { awaitSnapshotAndStoreReference } from './capture/volumes.ts';
+import { finishVolumeCapture } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
 import { createRunningVolumeCapture } from './volumes/running.ts';
-import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, snapshotVolumeAndAwaitReady } from './volumes/snapshots.ts';
+import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, takeVolumeSnapshot } from './volumes/snapshots.ts';
 
 /**
  * Creates a function that returns the local capture of each component of a node. `onBegun` is called with every volume
@@ -93,8 +93,7 @@ function createDatabaseCapture(
       const quiet = await quiesce?.(order, control);
       const begun = quiet?.servers.volumes.get(component);
       const read = quiet?.read.get(component);
-      if (begun !== undefined && read !== undefined)
-        return awaitSnapshotAndStoreReference(begun, read, order, ports, control);
+      if (begun !== undefined && read !== undefined) return finishVolumeCapture(begun, read, order, ports, control);
       const opened = quiet?.opened.get(component);
       return captureDatabase({ ...database, ...(opened && { opened }) }, order, ports, control);
     },
@@ -134,8 +133,7 @@ function createFetchedCapture(
       const captured = await fetched.capture({
         ...createNodePorts(ctx, () => ports.clock.now(), signal),
         environment,
-        snapshot: (volume) =>
-          snapshotVolumeAndAwaitReady(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
+        snapshot: (volume) => takeVolumeSnapshot(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),
         withServiceStopped: async (work) => {

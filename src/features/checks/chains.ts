@@ -39,7 +39,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
   const { monitor, validators } = await openMonitorAndValidatorClients(ctx, node, onWarning);
   const findings: CheckFinding[] = [];
-  const collectAndAppendFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
+  const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
     for (const finding of await catchErrorAsFinding(find)) {
       // An error's message does not name the chain.
       const text = finding.text.startsWith(`${name}: `) ? finding.text : `${finding.text} (chain ${name})`;
@@ -48,23 +48,23 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   };
   let head: number | undefined;
   let genesis: string | undefined;
-  await collectAndAppendFindings(async () => {
+  await addFindings(async () => {
     [genesis] = await monitor.fetchHashes([0], signal);
     head = await monitor.fetchHead(signal);
     return [toOkFinding(`${name}: ${monitor.name} is at block ${head}`)];
   });
   for (const each of validators)
-    await collectAndAppendFindings(() => checkValidatorGenesisAndLag(name, each, { genesis, height: head }, signal));
+    await addFindings(() => checkValidatorGenesisAndLag(name, each, { genesis, height: head }, signal));
   // Without the monitor nothing else can be checked.
   if (head === undefined) return findings;
   const height = head;
   let found: FoundEnd | undefined;
-  await collectAndAppendFindings(async () => {
+  await addFindings(async () => {
     const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
     found = await findAgreedEndAndOrphanedRecords(vault, name, source, signal, ctx.reads.readChainState(name));
     return evaluateValidatorAgreement(name, found, height);
   });
-  await collectAndAppendFindings(async () => [
+  await addFindings(async () => [
     await checkMonitorHasNeededBlocks(name, monitor, (found?.base?.number ?? -1) + 1, height, signal),
   ]);
   return [...findings, ...(await checkGenesis(ctx, node, monitor))];

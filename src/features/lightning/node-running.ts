@@ -5,9 +5,9 @@ import { join } from 'node:path';
 export const isNodeRunning = (folder: string): Promise<boolean> =>
   new Promise((resolve) => {
     const socket = createConnection(join(folder, 'lightning-rpc'));
-    const closeSocketAndResolve = (isListening: boolean) => {
+    const settle = (isListening: boolean) => {
       socket.destroy();
       resolve(isListening);
     };
-    socket.once('connect', () => closeSocketAndResolve(true)).once('error', () => closeSocketAndResolve(false));
+    socket.once('connect', () => settle(true)).once('error', () => settle(false));
   });

@@ -32,7 +32,7 @@ export async function verifyReportOffline(
   { file, publicKey }: { readonly file: string; readonly publicKey: readonly string[] },
 ): Promise<VerifiedReport> {
   const keys = await readPublicKeys(publicKey, ctx.resolvePath);
-  const { document, findings } = await readAndVerifyFiles(ctx, file, new Set(keys.map(toFingerprint)));
+  const { document, findings } = await verifyReportAt(ctx, file, new Set(keys.map(toFingerprint)));
   return summarize(document, findings, null);
 }
 
@@ -41,7 +41,7 @@ export async function verifyReportWithVault(ctx: VaultContext, file: string): Pr
   const vault = await ctx.openVault();
   const keys = await ctx.readTrustedKeys();
   const trust = await loadPinnedAndEndorsedKeys(vault, keys);
-  const { document, findings } = await readAndVerifyFiles(
+  const { document, findings } = await verifyReportAt(
     ctx,
     file,
     new Set([...keys.map(toFingerprint), ...trust.keys()]),
@@ -50,7 +50,7 @@ export async function verifyReportWithVault(ctx: VaultContext, file: string): Pr
   return summarize(document, await verifyCitations(vault, document), vault.url);
 }
 
-async function readAndVerifyFiles({ resolvePath }: BaseContext, file: string, trusted: ReadonlySet<string>) {
+async function verifyReportAt({ resolvePath }: BaseContext, file: string, trusted: ReadonlySet<string>) {
   const named = resolvePath(file);
   const path = named.replace(/\.(html|json|sig)$/, '');
   const remedy = 'Name the report’s .html file, with the .json and .sig beside it.';

@@ -182,12 +182,12 @@ export async function compareVaultCopiesWithBackup(
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
   const survivors = await mapConcurrent([...userNamed, ...known], (vault) => {
-    const readAndVerifyCopyHistory = async () => {
+    const openCopyHistory = async () => {
       const history = await readValidHistory(chain.node, { vault, publicKeys: chain.publicKeys, signal });
       if (chain.publicKeys.length > 0) assertHistoryVerified(history);
       return openHistoryBranch(vault, history.records);
     };
-    return compareSurvivorWithBackup({ name: vault.url, kind: 'copy' }, readAndVerifyCopyHistory, restored);
+    return compareSurvivorWithBackup({ name: vault.url, kind: 'copy' }, openCopyHistory, restored);
   });
   assertAllSurvivorsCompared(survivors.slice(0, userNamed.length), '--compare');
   return { survivors, conflicts: survivors.flatMap(listSurvivorConflicts) };

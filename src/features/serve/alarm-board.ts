@@ -224,7 +224,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
     warn(
       `notifications that ${channel.name} did not accept are lost when this process ends: ${getErrorMessage(error)}`,
     );
-  const sendUnlessBackingOffAndSave = async (signal: AbortSignal) => {
+  const flushQueue = async (signal: AbortSignal) => {
     adopted ??= loadUnsentNotifications().catch(warnQueueNotSaved);
     await adopted;
     try {
@@ -274,7 +274,7 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
     },
     // Flushes run one at a time: two concurrent ones would both send the first notification.
     flush: (signal) => {
-      last = last.catch(() => {}).then(() => sendUnlessBackingOffAndSave(signal));
+      last = last.catch(() => {}).then(() => flushQueue(signal));
       return last;
     },
   };

@@ -43,33 +43,29 @@ export function createMemberDeliveryAndCheckJob({
   const serially = pLimit(1);
   let isReading = false;
   return (signal) =>
-    runAndLogFailure({ ctx, signal, recordFailure }, 'delivery', 'the members cannot be served', async () => {
+    tryStep({ ctx, signal, recordFailure }, 'delivery', 'the members cannot be served', async () => {
       const round = { registry: await open(), ctx, signal, inFlight, recordFailure };
       await deliverToDueMembers(round, () => true);
       // Damage to one member or chain must not stop the steps after it.
       await serially(() =>
-        runAndLogFailure(round, 'member-check', 'not every destination was checked', () =>
-          checkDueMemberDestinations(round),
-        ),
+        tryStep(round, 'member-check', 'not every destination was checked', () => checkDueMemberDestinations(round)),
       );
       if (!isReading) {
         isReading = true;
-        await runAndLogFailure(round, 'read-back', 'what members have was not read back', () =>
+        await tryStep(round, 'read-back', 'what members have was not read back', () =>
           verifyDeliveredObjectsByReadBack(round),
         ).finally(() => {
           isReading = false;
         });
       }
       await serially(() =>
-        runAndLogFailure(round, 'member-check', 'the state of the members cannot be read', () =>
-          recordMemberFaults(round),
-        ),
+        tryStep(round, 'member-check', 'the state of the members cannot be read', () => recordMemberFaults(round)),
       );
     });
 }
 
 /** Runs `work`, and logs a `LedgerholdError` instead of throwing it: the next hour retries. Any other error is a bug. */
-async function runAndLogFailure(
+async function tryStep(
   { ctx, signal, recordFailure }: Pick<Round, 'ctx' | 'signal' | 'recordFailure'>,
   step: ServeFailure['step'],
   failureMessage: string,
@@ -99,7 +95,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     if (isFree) claimed.add(member);
     return isFree;
   };
-  const releaseMemberAndRedeliverIfSkipped = (member: string): void => {
+  const releaseMember = (member: string): void => {
     if (!claimed.delete(member)) return;
     const wasSkipped = inFlight.get(member) === true;
     inFlight.delete(member);
@@ -109,20 +105,20 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     followUp.catch(() => {});
     followUps.push(followUp);
   };
-  const logDeliveryAndReleaseMember = (member: string, deliveryResult: DeliveryResult | undefined): void => {
+  const finishDelivery = (member: string, deliveryResult: DeliveryResult | undefined): void => {
     if (deliveryResult !== undefined && deliveryResult.objects > 0) {
       logProgress(
         ctx,
         `${member}: ${formatCount(deliveryResult.objects, 'file')} delivered; its copy has ${formatBytes(deliveryResult.totals.bytes)}`,
       );
     }
-    releaseMemberAndRedeliverIfSkipped(member);
+    releaseMember(member);
   };
   try {
-    await runAndLogFailure(round, 'delivery', 'the delivery to members failed', async () => {
+    await tryStep(round, 'delivery', 'the delivery to members failed', async () => {
       const { damages } = await deliverLocally({ ...ctx, signal }, registry, {
         takes: tryClaimDueMember,
-        onArrived: logDeliveryAndReleaseMember,
+        onArrived: finishDelivery,
       });
       for (const error of damages) {
         logProgress(ctx, `the delivery to members failed: ${error.message}`);
@@ -130,7 +126,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
       }
     });
   } finally {
-    for (const member of claimed) releaseMemberAndRedeliverIfSkipped(member);
+    for (const member of claimed) releaseMember(member);
     await Promise.all(followUps);
   }
 }

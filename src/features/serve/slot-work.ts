@@ -82,7 +82,7 @@ export async function runBackupAndRetention(
   signal: AbortSignal,
 ): Promise<SlotResult> {
   const job = { node, slot, ports, signal };
-  const run = await runAndRaiseAlarmOnError(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job));
+  const run = await runOrAlarm(job, getAlarmForRunError, () => backUpSlotUnlessSealed(job));
   if ('error' in run) return { state: 'failed', errors: [run.error] };
   if (run.value.outcome === 'running') {
     ports.log(`${node}: another process is taking the backup for ${slot}`);
@@ -109,7 +109,7 @@ async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signa
 
 async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
   const { node, ports, signal } = job;
-  const end = await runAndRaiseAlarmOnError(
+  const end = await runOrAlarm(
     job,
     () => 'RETENTION_FAILED',
     () => ports.steps.retain(node, signal),
@@ -134,7 +134,7 @@ export async function updateSecondVault(
   if (copying === undefined) return [];
   const errors = new Set<unknown>();
   for (const [node, slot] of slotByNode) {
-    const end = await runAndRaiseAlarmOnError(
+    const end = await runOrAlarm(
       { node, slot, ports, signal },
       () => 'SECOND_VAULT_BEHIND',
       () => copying,
@@ -147,7 +147,7 @@ export async function updateSecondVault(
 }
 
 /** Runs `work`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */
-async function runAndRaiseAlarmOnError<T>(
+async function runOrAlarm<T>(
   { node, slot, ports: { alarms }, signal }: SlotJob,
   getAlarm: (errorName: string) => ServeAlarm,
   work: () => Promise<T>,

@@ -92,7 +92,7 @@ export function createByteReader(
           lent.shift();
         }
       };
-      async function* yieldAndRetainChunks(): AsyncGenerator<Uint8Array> {
+      async function* lendChunks(): AsyncGenerator<Uint8Array> {
         while ((await peekAtMost(1)).length > 0) {
           dropRetainedChunksAlreadyUsed();
           lent.push(buffered);
@@ -100,7 +100,7 @@ export function createByteReader(
           yield lent.at(-1) ?? buffered;
         }
       }
-      const bytes = yieldAndRetainChunks();
+      const bytes = lendChunks();
       const giveBack = async () => {
         // Waits for a read that is still in flight.
         await bytes.return(undefined);

@@ -4,7 +4,7 @@ import { crc32, createInflateRaw, createZstdDecompress } from 'node:zlib';
 import { getErrorCode } from '../../core/errors.ts';
 import { CompressionDamaged } from '../file-errors.ts';
 import { type ByteReader, createByteReader } from './byte-reader.ts';
-import { validateAndSkipGzipHeader, verifyGzipTrailer } from './gzip-members.ts';
+import { consumeGzipHeader, verifyGzipTrailer } from './gzip-members.ts';
 import { createZstdFrameReader } from './zstd-frames.ts';
 
 export type Compression = 'none' | 'gzip' | 'zstd';
@@ -49,7 +49,7 @@ export const createByteReaderForCompressedData = (
 async function* decompressGzip(input: ByteReader): AsyncGenerator<Uint8Array> {
   do {
     const at = input.getOffset();
-    await validateAndSkipGzipHeader(input);
+    await consumeGzipHeader(input);
     const inflate = createInflateRaw({ chunkSize: CHUNK_BYTES });
     const lent = input.lend(() => inflate.bytesWritten);
     const data = { crc: 0, size: 0 };

@@ -12,7 +12,7 @@ const MAX_NAME_BYTES = 256;
 const FLAG_NAME = 0x08;
 
 /** Consumes a member's header. Rejects any optional field but the file name. */
-export async function validateAndSkipGzipHeader(input: ByteReader): Promise<void> {
+export async function consumeGzipHeader(input: ByteReader): Promise<void> {
   const at = input.getOffset();
   const head = await input.peekAtMost(HEADER_BYTES + MAX_NAME_BYTES);
   if (head.length < HEADER_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends inside a header`);

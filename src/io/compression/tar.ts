@@ -35,7 +35,7 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
     const at = input.getOffset();
     const head = await input.read(TAR_BLOCK_BYTES, 'the header of an entry');
     if (isAllZeroBytes(head)) return assertArchiveEnd(input);
-    const { path: headerName, size: headerSize, type } = parseAndVerifyTarHeader(head, at);
+    const { path: headerName, size: headerSize, type } = requireTarHeader(head, at);
     const { name = headerName, size = headerSize } = next;
     if (type === 'x' || type === 'L') {
       if (size > MAX_NAME_BYTES) throw new TarEntryRefused(`byte ${at}: the name of an entry has ${size} bytes`);
@@ -73,7 +73,7 @@ async function assertArchiveEnd(input: ByteReader): Promise<void> {
 }
 
 /** Accepts only a well-formed header that matches its checksum. */
-function parseAndVerifyTarHeader(head: Buffer, archiveOffset: number): TarHeader {
+function requireTarHeader(head: Buffer, archiveOffset: number): TarHeader {
   const header = parseTarHeader(head);
   const createMalformedError = () => new ArchiveDamaged(`byte ${archiveOffset}: no tar entry starts here`);
   if (Number.isNaN(header.checksum)) throw createMalformedError();

@@ -30,7 +30,7 @@ export function readNodeId(prefix: 'PAR' | 'MED' | 'SEQ', facts: Facts): string 
 }
 
 /** The participant's id in the ledger API's tables. It must be the same as the node's id. */
-export function readAndCrossCheckParticipantId(facts: Facts): string {
+export function requireParticipantId(facts: Facts): string {
   const table = 'lapi_parameters';
   const ledger = toMemberId(
     'PAR',

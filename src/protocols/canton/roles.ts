@@ -1,7 +1,6 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import {
-  readAndCrossCheckParticipantId,
   readIngestedOffset,
   readLedgerEnd,
   readNewestMigrationId,
@@ -9,6 +8,7 @@ import {
   readNodeId,
   readSequencedTimestamps,
   readSequencerPosition,
+  requireParticipantId,
 } from './positions.ts';
 import {
   type Relations,
@@ -47,7 +47,7 @@ export const ledgerReader: RoleReader = {
   title: 'a participant',
   marks: ['lapi_parameters'],
   whenEmpty: 'refuse',
-  identity: readAndCrossCheckParticipantId,
+  identity: requireParticipantId,
   counters: (facts) => [readLedgerEnd(facts)],
   relations: (facts) => ({ ...readParticipantPruningBound(facts), ...readRecordTime(facts) }),
 };

@@ -24,7 +24,7 @@ export interface VerifyFileTask {
 /** Often enough for a smooth progress bar. */
 const PROGRESS_INTERVAL_MS = 200;
 
-async function verifyFileAndPostResult(
+async function runVerifyTask(
   { file, given, hash = false, rule, consensus, sealThreads }: VerifyFileTask,
   port: MessagePort,
 ): Promise<void> {
@@ -55,4 +55,4 @@ async function verifyFileAndPostResult(
 }
 
 const port = parentPort;
-port?.on('message', (task: VerifyFileTask) => void verifyFileAndPostResult(task, port));
+port?.on('message', (task: VerifyFileTask) => void runVerifyTask(task, port));

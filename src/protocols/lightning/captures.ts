@@ -15,7 +15,7 @@ import { deriveNodeId, deriveNodeIdReadingFromSecret, detectSecretFormat, SECRET
 export const NodeInfo = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
 
 export const listLightningComponents = (node: LightningNode): readonly Fetched[] => [
-  createLightningFetchedComponent(node, 'hsm-secret', 'reads hsm_secret', verifyAndCaptureHsmSecret),
+  createLightningFetchedComponent(node, 'hsm-secret', 'reads hsm_secret', captureHsmSecret),
   createLightningFetchedComponent(node, 'emergency-recover', 'getemergencyrecoverdata', captureEmergencyRecoverFile),
 ];
 
@@ -41,7 +41,7 @@ function createLightningFetchedComponent(
 }
 
 /** Rejects a secret that is not the running node's, because that mistake would otherwise show only at restore time. */
-async function verifyAndCaptureHsmSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
+async function captureHsmSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = toInstant(ports.now());
   const path = join(folder, 'hsm_secret');
   const { id, version } = await rpc('getinfo', {}, NodeInfo);

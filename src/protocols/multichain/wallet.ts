@@ -95,7 +95,7 @@ export async function exportKeysAndAddresses(
     if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
     ({ listed, missing } = await listAddressesAndUnexportedKeys());
     if (missing.length === 0)
-      return fetchAndMarkCopiedWalletKeys(
+      return withCopiedKeys(
         node,
         rpc,
         addressFormat,
@@ -110,7 +110,7 @@ export async function exportKeysAndAddresses(
  * Sets `copied: true` on the keys of `copiedAddresses`, which a copy of the wallet owns. Also fetches the keys of those
  * that the node does not list, such as change addresses.
  */
-async function fetchAndMarkCopiedWalletKeys(
+async function withCopiedKeys(
   node: string,
   rpc: WalletRpc,
   addressFormat: AddressFormat,

@@ -26,7 +26,7 @@ async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promi
   const participant = node.participant ?? (await ports.readIdentity('participant'));
   const { keptElsewhere } = node.identities;
   if (keptElsewhere !== undefined)
-    return fetchAndAddScanNotes(await ports.recordAbsence({ keptElsewhere }, participant), node, ports);
+    return withScanNotes(await ports.recordAbsence({ keptElsewhere }, participant), node, ports);
   const source = getIdentitiesApiUnlessKeptElsewhere(node, ports);
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
   const captured = await captureIdentities(
@@ -35,15 +35,11 @@ async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promi
     (bytes, { content }) => ports.store(bytes, { name: '.json', content }),
     (why) => ports.recordAbsence(why, participant),
   );
-  return fetchAndAddScanNotes(captured, node, ports);
+  return withScanNotes(captured, node, ports);
 }
 
 /** Adds the network's migration id and synchronizer to the capture's notes, if the config has a Splice Scan URL. */
-async function fetchAndAddScanNotes(
-  captured: Captured,
-  { scan }: SpliceNode,
-  { http, signal }: Calls,
-): Promise<Captured> {
+async function withScanNotes(captured: Captured, { scan }: SpliceNode, { http, signal }: Calls): Promise<Captured> {
   if (scan === undefined) return captured;
   return { ...captured, notes: { ...captured.notes, ...(await fetchScanFacts(scan, http([scan]), signal)) } };
 }

@@ -36,7 +36,7 @@ export function openChainFile(
   const key = getChainFileKey(node, name);
   const hash = createHash('sha256');
   let size = 0;
-  async function* readAndHashStoredBytes(): AsyncGenerator<Uint8Array> {
+  async function* readMeasuredBytes(): AsyncGenerator<Uint8Array> {
     for await (const bytes of vault.read(key)) {
       hash.update(bytes);
       size += bytes.length;
@@ -45,7 +45,7 @@ export function openChainFile(
     }
   }
   return {
-    blocks: decompressFile(readAndHashStoredBytes(), compression, key),
+    blocks: decompressFile(readMeasuredBytes(), compression, key),
     getStoredDigest: () => ({ size, sha256: hash.digest('hex') as Sha256 }),
   };
 }

@@ -30,8 +30,8 @@ export async function findObjectListedInManifest(
   if (manifest === undefined) return undefined;
   const { agreement, records } = manifest.value;
   if (key === manifest.key) return { key, size: manifest.bytes.length, sha256: manifest.sha256 };
-  if (key === getSignatureKey(manifest.key, manifest.sha256)) return readAndCheckObjectDigest(vault, key);
-  if (key === agreement.key) return readAndCheckObjectDigest(vault, key, agreement.sha256);
+  if (key === getSignatureKey(manifest.key, manifest.sha256)) return requireIntactObject(vault, key);
+  if (key === agreement.key) return requireIntactObject(vault, key, agreement.sha256);
   const recordKey = getRecordKey(node, key.slice(getChainPrefix(node).length));
   const cited = records.find((each) => each.key === key || each.key === recordKey);
   if (cited === undefined) return undefined;
@@ -42,11 +42,7 @@ export async function findObjectListedInManifest(
   return { key, size, sha256: digest };
 }
 
-async function readAndCheckObjectDigest(
-  vault: Vault,
-  key: string,
-  expectedSha256?: string,
-): Promise<ObjectSizeAndDigest> {
+async function requireIntactObject(vault: Vault, key: string, expectedSha256?: string): Promise<ObjectSizeAndDigest> {
   const bytes = await vault.get(key);
   const digest = bytes && sha256(bytes);
   if (bytes === undefined || digest === undefined || (expectedSha256 !== undefined && digest !== expectedSha256))

@@ -64,16 +64,14 @@ export async function copySnapshots(
   const errors: SnapshotNotCopied[] = [];
   const statuses: CopyStatus[] = [];
   for (const missing of snapshots) {
-    const status = await runAndCollectSnapshotError(errors, missing, ports, () => pollCopy(missing, ports));
+    const status = await trySnapshotAction(errors, missing, ports, () => pollCopy(missing, ports));
     if (status !== undefined) statuses.push(status);
   }
   const begun = await startMissingCopiesWithinLimit(statuses, errors, ports);
   const all = [...statuses.filter(({ is }) => is !== 'absent'), ...begun];
   for (const each of all) {
     if (each.is !== 'copied')
-      await runAndCollectSnapshotError(errors, each.wanted.missing, ports, async () =>
-        assertCopyNotOverdue(each.wanted, ports),
-      );
+      await trySnapshotAction(errors, each.wanted.missing, ports, async () => assertCopyNotOverdue(each.wanted, ports));
   }
   const countByStatus = (statusName: CopyStatus['is']) => all.filter((each) => each.is === statusName).length;
   const pauses = all.flatMap((each) => (each.is === 'going' ? [each.lookAgainSeconds] : []));
@@ -87,7 +85,7 @@ export async function copySnapshots(
 }
 
 /** Collects an error that concerns only this snapshot, and resolves to undefined. */
-async function runAndCollectSnapshotError<T>(
+async function trySnapshotAction<T>(
   errors: SnapshotNotCopied[],
   { node, seq, component }: UncopiedSnapshot,
   { journal }: CopySnapshotsPorts,
@@ -171,15 +169,15 @@ async function startMissingCopiesWithinLimit(
     }
     quotas ??= await ports.copier.quotas();
     const knownQuotas = quotas;
-    const status = await runAndCollectSnapshotError(errors, wanted.missing, ports, () =>
-      shareSnapshotAndStartCopy(wanted, started, knownQuotas, ports),
+    const status = await trySnapshotAction(errors, wanted.missing, ports, () =>
+      requestCopy(wanted, started, knownQuotas, ports),
     );
     if (status !== undefined) begun.push(status);
   }
   return begun;
 }
 
-async function shareSnapshotAndStartCopy(
+async function requestCopy(
   wanted: PendingCopy,
   startedCopies: readonly CopyStatus[],
   quotas: SnapshotQuotas,

@@ -225,7 +225,7 @@ export class MemberDeliverySession {
 
   /** Queues the upload of a unit's manifest and signature, if all its other objects have arrived. See `closed`. */
   queueManifestUpload({ node, cursor, items }: DeliveryUnit): void {
-    const uploadManifestAndAdvanceCursor = async (): Promise<void> => {
+    const deliverManifest = async (): Promise<void> => {
       const hasMissingItems = (isManifestOrSignature: boolean) =>
         items.some((item) => (item.kind === 'seal') === isManifestOrSignature && this.isWantedAndMissing(item));
       if ((this.getDeliveredChainPosition(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
@@ -236,7 +236,7 @@ export class MemberDeliverySession {
       this.#hasUnrecordedCursors = true;
       if (this.#delivered.length >= MAX_OBJECTS_PER_RECEIPT / 2) await this.#flushReceipts();
     };
-    this.closed = this.closed.then(uploadManifestAndAdvanceCursor).catch((error: unknown) => this.stop(error));
+    this.closed = this.closed.then(deliverManifest).catch((error: unknown) => this.stop(error));
   }
 
   async #stopIfRegistrationChanged(): Promise<void> {

@@ -61,7 +61,7 @@ export async function deliverChains(
   const hasReachedTimeOrObjectLimit = () =>
     (bounds.until !== undefined && ports.clock.now() >= bounds.until) || session.count >= (bounds.objects ?? Infinity);
   const damages: unknown[] = [];
-  const awaitAndCollectDamageError = (work: Promise<void>) =>
+  const deferDamage = (work: Promise<void>) =>
     work.catch((error: unknown) => {
       if (!isDamageError(error)) throw error;
       damages.push(error);
@@ -73,17 +73,15 @@ export async function deliverChains(
     trusted: new Set(),
     concurrency: bounds.concurrency ?? FILE_CONCURRENCY,
   };
-  await awaitAndCollectDamageError(
-    session.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context),
-  );
+  await deferDamage(session.isNew ? stopIfForeignHistory(context) : stopIfMemberHasNewerHistory(context));
   const here = damages.find((error) => error instanceof VaultOutdated);
   const outdated = (await reportComparison?.(here)) ?? here;
   if (outdated !== undefined) return [outdated];
-  await awaitAndCollectDamageError(sendFormatAndPublicKeys(context));
+  await deferDamage(sendFormatAndPublicKeys(context));
   // Stop if the public keys or other initial files are damaged: without them, the member could verify nothing.
   if (damages.length > 0) return damages;
   for (const node of await listVaultSubfolderNames(ports.vault, 'chain')) {
-    if (session.isActive && session.isSubscribed(node)) await awaitAndCollectDamageError(deliverChain(context, node));
+    if (session.isActive && session.isSubscribed(node)) await deferDamage(deliverChain(context, node));
     await session.closed;
     ports.signal.throwIfAborted();
     if (hasReachedTimeOrObjectLimit()) break;

@@ -35,7 +35,7 @@ export async function readMembers(vault: Vault): Promise<Registry> {
   }
   const unreadable: UnreadableMember[] = [];
   const tryRead = (id: string, key: string) =>
-    readAndVerifyMemberVersion(vault, id, key).catch((error: unknown) => {
+    requireMemberVersion(vault, id, key).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
       unreadable.push({ id, fault: error });
       return undefined;
@@ -49,20 +49,20 @@ export async function readMembers(vault: Vault): Promise<Registry> {
 export async function readMember(vault: Vault, id: string): Promise<Document<Member> | undefined> {
   let newest: string | undefined;
   for await (const { key } of vault.list(getMembersPrefix(id))) if (parseKeyNumber(key) !== undefined) newest = key;
-  return newest === undefined ? undefined : readAndVerifyMemberVersion(vault, id, newest);
+  return newest === undefined ? undefined : requireMemberVersion(vault, id, newest);
 }
 
 /** All versions of a member, oldest first. They say who did what and when. */
 export async function readMemberVersions(vault: Vault, id: string): Promise<Document<Member>[]> {
   const versions: Document<Member>[] = [];
   for await (const { key } of vault.list(getMembersPrefix(id))) {
-    if (parseKeyNumber(key) !== undefined) versions.push(await readAndVerifyMemberVersion(vault, id, key));
+    if (parseKeyNumber(key) !== undefined) versions.push(await requireMemberVersion(vault, id, key));
   }
   return versions;
 }
 
 /** Checks a version against its key and the previous version, which detects moved and edited versions. */
-async function readAndVerifyMemberVersion(vault: Vault, id: string, key: string): Promise<Document<Member>> {
+async function requireMemberVersion(vault: Vault, id: string, key: string): Promise<Document<Member>> {
   const found = await readDocument(vault, key, Member);
   const remedy =
     'Put the original file back from another copy of the vault. Until then, nothing is delivered to this member.';
@@ -172,7 +172,7 @@ async function* readVersionsNewestFirst(
   for (let version = newest; version !== undefined; ) {
     yield version.value;
     const { n } = version.value;
-    version = n === 1 ? undefined : await readAndVerifyMemberVersion(vault, id, getMemberKey(id, n - 1));
+    version = n === 1 ? undefined : await requireMemberVersion(vault, id, getMemberKey(id, n - 1));
   }
 }
 
@@ -187,7 +187,7 @@ export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id:
   const then =
     n < MAX_VERSIONS_PER_DAY
       ? undefined
-      : await readAndVerifyMemberVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
+      : await requireMemberVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
   if (then === undefined || Date.parse(then.value.at) <= clock.now().getTime() - DAY_MS) return;
   if (isInFuture(new Date(then.value.at), clock.now())) return;
   throw createRateLimitError(`${id} was changed ${MAX_VERSIONS_PER_DAY} times within a day`);

@@ -83,7 +83,7 @@ export async function readBackObjectsOfDay(
         const fault = error instanceof MemberRefused ? { name: error.fault.name, key: each.key } : null;
         return { read: buildResult(false, fault), error, shouldRecord: fault !== null || read.objects > 0 };
       }
-      countObjectAndAdvanceCursor(read, each, maxObjectBytes);
+      tallyObject(read, each, maxObjectBytes);
     }
     at += batch.length;
   }
@@ -92,7 +92,7 @@ export async function readBackObjectsOfDay(
 
 type Counts = Pick<ReadBackResult, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
 
-function countObjectAndAdvanceCursor(
+function tallyObject(
   counts: { -readonly [Key in keyof Counts]: Counts[Key] },
   { key, size, unproven }: DueObject,
   maxObjectBytes: number,

@@ -31,7 +31,7 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
   lastSeq: number,
 ): AsyncGenerator<VerifiedDocument<T>> {
   const { schema, getKey } = kind;
-  const readDocumentAndVerifySignature = async (seq: number) => {
+  const inspectDocument = async (seq: number) => {
     const key = getKey(member, seq);
     const findings: Finding[] = [];
     const document = await readOrAddFinding(findings, key, () => readDocument(context.vault, key, schema));
@@ -46,7 +46,7 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
     context.signal?.throwIfAborted();
     next = seq + READ_CONCURRENCY;
     const count = Math.min(READ_CONCURRENCY, lastSeq - seq + 1);
-    const page = await Promise.all(Array.from({ length: count }, (_, n) => readDocumentAndVerifySignature(seq + n)));
+    const page = await Promise.all(Array.from({ length: count }, (_, n) => inspectDocument(seq + n)));
     for (const [n, { document, findings }] of page.entries()) {
       const cited = seq + n === 1 ? null : before?.sha256;
       if (document !== undefined && cited !== undefined && document.value.previous !== cited)

@@ -43,7 +43,7 @@ export async function verifyBackupContents(
   getProtocol: (name: string) => Protocol,
 ): Promise<SetVerification> {
   const findings: Finding[] = [];
-  const receipts = await readAndVerifyCitedReceipts(vault, manifest, findings);
+  const receipts = await loadCitedReceipts(vault, manifest, findings);
   const artifacts = checkCitedArtifacts(manifest, receipts, findings);
   const known = getProtocolOrAddFinding(manifest, key, getProtocol, findings);
   if (known === undefined) return { protocol: known, findings, comparisons: [], artifacts, receipts };
@@ -66,12 +66,7 @@ export async function verifyBackupContents(
       ...verdict.reasons.map((text): Finding => ({ level: 'unknown', code: 'POSITIONS_UNKNOWN', about: key, text })),
     );
   }
-  if (
-    Buffer.compare(
-      serializeVerdictStatusAndComparisons(verdict),
-      serializeVerdictStatusAndComparisons(manifest.verdict),
-    ) !== 0
-  ) {
+  if (Buffer.compare(toStableVerdictBytes(verdict), toStableVerdictBytes(manifest.verdict)) !== 0) {
     findings.push(createViolation('VERDICT_WRONG', key, `${key} has a verdict that does not match its receipts`));
   }
   return { protocol, findings, comparisons: verdict.comparisons, artifacts, receipts };
@@ -119,10 +114,10 @@ function reportAbsentComponents(
 }
 
 /** The parts of a verdict that must not differ between versions of this software. Texts may. */
-const serializeVerdictStatusAndComparisons = ({ status, comparisons }: Verdict): Uint8Array =>
+const toStableVerdictBytes = ({ status, comparisons }: Verdict): Uint8Array =>
   toCanonicalBytes({ status, comparisons });
 
-async function readAndVerifyCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
+async function loadCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
   const pairs = new Map<string, ReceiptPair>();
   for (const { component, start, end } of manifest.components) {
     for (const [half, cited] of [

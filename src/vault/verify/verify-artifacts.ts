@@ -45,11 +45,7 @@ const isSharedSnapshot = (artifact: Artifact, other: SetVerification['artifacts'
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';
 
 /** Decodes the outer encodings and discards the encrypted rest, whose size is not known. */
-const decodeOuterEncodingsAndDiscard = (
-  vault: Vault,
-  artifact: Artifact,
-  outer: readonly Encoding[],
-): AsyncIterable<Uint8Array> =>
+const checkOuterEncodings = (vault: Vault, artifact: Artifact, outer: readonly Encoding[]): AsyncIterable<Uint8Array> =>
   openDecodedArtifactStream(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream, {
     reuseBuffer: true,
   });
@@ -71,7 +67,7 @@ export async function verifyArtifactWithoutDecrypting(artifact: Artifact, option
   try {
     const opened = isOpen
       ? openDecodedArtifactStream(options.vault, artifact, undefined, { reuseBuffer: true })
-      : decodeOuterEncodingsAndDiscard(options.vault, artifact, outer);
+      : checkOuterEncodings(options.vault, artifact, outer);
     for await (const bytes of opened) {
       options.signal?.throwIfAborted();
       options.onBytes?.(bytes.length, key);

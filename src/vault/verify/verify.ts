@@ -299,9 +299,9 @@ async function verifySetsOfLog(
   const wanted = log.entries.filter(isSetSelectedForVerification);
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
   const sizes = await listSetObjectSizes(vault, node, wanted);
-  const verifyEntryAndBuildSetReport = (entry: LogEntry) =>
+  const reportOnEntry = (entry: LogEntry) =>
     buildSetReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
-  const reports = await mapConcurrent(wanted, verifyEntryAndBuildSetReport, getSetConcurrency(options));
+  const reports = await mapConcurrent(wanted, reportOnEntry, getSetConcurrency(options));
   const newest = log.entries.at(-1)?.manifest;
   if (newest) found.newestSigners.add(newest.value.signer);
   addVerifiedLogToState(options, found, { kind: 'sets', node }, manifests);

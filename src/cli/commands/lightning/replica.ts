@@ -9,15 +9,11 @@ type PinsByNode = ReadonlyMap<string, readonly string[]>;
 export function defineReplica(command: Command, act: HandlerFactory): void {
   command
     .description('store every change to the nodes’ databases on this machine, until stopped')
-    .option(
-      '--node <name=pin>',
-      'a node and its key’s pin, from `lightning setup`; once for each key',
-      parseAndAddNodePin,
-    )
+    .option('--node <name=pin>', 'a node and its key’s pin, from `lightning setup`; once for each key', collectNodePin)
     .option(
       '--reference <name=port>',
       'a node with the reference `backup` plugin: it finds the replica at socket:127.0.0.1:PORT, by an SSH tunnel',
-      parseAndAddReferencePort,
+      collectReferencePort,
     )
     .addOption(
       new Option('--listen <host:port>', 'the address for the nodes')
@@ -33,7 +29,7 @@ export function defineReplica(command: Command, act: HandlerFactory): void {
     .action(act<ReplicaRequest>((cli, request) => runReplica(createBaseContext(cli), request)));
 }
 
-function parseAndAddNodePin(text: string, previous: PinsByNode = new Map()): PinsByNode {
+function collectNodePin(text: string, previous: PinsByNode = new Map()): PinsByNode {
   // The name is also used as a folder name.
   const [, name, pin] = /^([a-z0-9][\w.-]{0,63})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (name === undefined || pin === undefined)
@@ -41,7 +37,7 @@ function parseAndAddNodePin(text: string, previous: PinsByNode = new Map()): Pin
   return new Map([...previous, [name, [...(previous.get(name) ?? []), pin.toLowerCase()]]]);
 }
 
-function parseAndAddReferencePort(
+function collectReferencePort(
   text: string,
   previous: ReadonlyMap<string, number> = new Map(),
 ): ReadonlyMap<string, number> {

@@ -88,18 +88,14 @@ async function commitUpdateToParticipantThenApp(
   position.sequencerCounter += 1n;
   position.ts = instant > position.ts ? instant : position.ts + 1n;
   const updateId = randomBytes(32);
-  await insertEventAndAdvanceLedgerEnd(participant, position, updateId);
+  await commitEvent(participant, position, updateId);
   progress.ledgerEnd = position.offset;
   await insertUpdateIntoAppHistory(app, position, updateId);
   progress.ingested = position.offset;
 }
 
 /** One statement, so one commit: the event, its metadata, and the ledger end that makes it visible. */
-async function insertEventAndAdvanceLedgerEnd(
-  participant: Sql,
-  { offset, ts, sequencerCounter }: Position,
-  updateId: Uint8Array,
-) {
+async function commitEvent(participant: Sql, { offset, ts, sequencerCounter }: Position, updateId: Uint8Array) {
   await participant.query(
     `WITH event AS (
        INSERT INTO common_sequenced_events VALUES ($1, $2, 'del', $3, $4, '', false)

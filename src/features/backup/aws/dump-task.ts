@@ -47,7 +47,7 @@ export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Pr
     const task = openTaskFromEnvironment(env, clock);
     const { node, slot, fence, component } = task.order;
     log({ event: 'started', node, slot, fence, component });
-    await dumpAndWriteResult(task, signal);
+    await runDumpAttempt(task, signal);
     log({ event: 'captured', node, slot, fence, component });
     return { status: 'captured' };
   } catch (error) {
@@ -56,7 +56,7 @@ export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Pr
   }
 }
 
-async function dumpAndWriteResult(task: DumpTask, signal: AbortSignal): Promise<void> {
+async function runDumpAttempt(task: DumpTask, signal: AbortSignal): Promise<void> {
   const { order, vault, clock } = task;
   await assertAndRenewLease(task, order);
   await writeHeartbeat(vault, order, 1, clock.now(), 0);

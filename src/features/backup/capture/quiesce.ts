@@ -103,7 +103,7 @@ export async function snapshotWhileWritersStopped<Captured>(
         })),
       );
       await sleep(STATISTICS_DELAY_MS, undefined, { signal });
-      await assertNoWritesSinceSnapshots((each) => readPositionsAndWriteActivity(each, options));
+      await assertNoWritesSinceSnapshots((each) => sampleWriteActivity(each, options));
       return captured;
     });
     signal.throwIfAborted();
@@ -146,7 +146,7 @@ async function waitForWritersToDisconnect(
   }
 }
 
-async function readPositionsAndWriteActivity(database: QuietDatabase, options: ToolOptions): Promise<WriteActivity> {
+async function sampleWriteActivity(database: QuietDatabase, options: ToolOptions): Promise<WriteActivity> {
   const snapshot = await openSnapshot(parseConnection(database.source), options);
   try {
     return {

@@ -57,7 +57,7 @@ export async function snapshotKubernetesVolumes(
 }
 
 /** Waits for a volume's snapshot, then stores the file that restores the volume, with the positions of its database. */
-export async function awaitSnapshotAndStoreReference(
+export async function finishVolumeCapture(
   snapshot: PendingSnapshot,
   { at, reading, serverVersion, notes }: QuietReading,
   order: StorageOrder,

@@ -39,7 +39,7 @@ export interface DatedDump extends VerifiedDumpFile, DumpTime {
  * Reads the time and positions of each dump. Rejects with `UsageError` if a file is missing or names no database, and
  * with `OrderViolated` if the dumps cannot be restored together. `dumpedAt` applies to dumps that record no time.
  */
-export async function readAndValidateDumpFiles(
+export async function loadDumpFiles(
   ctx: Context,
   node: SetNode,
   dumpFiles: readonly DumpFile[],

@@ -20,7 +20,7 @@ import {
   createNoDatabaseError,
   type DatedDump,
   type DumpFile,
-  readAndValidateDumpFiles,
+  loadDumpFiles,
 } from './dump-files.ts';
 
 export interface ImportDumpsRequest extends Pick<CaptureOptions, 'observeCaptures'> {
@@ -48,7 +48,7 @@ export async function importDumps(ctx: Context, request: ImportDumpsRequest): Pr
     );
   }
   if (isChainNode(node)) throw createNoDatabaseError(node.name);
-  const dumps = await readAndValidateDumpFiles(ctx, node, request.files, request.dumpedAt);
+  const dumps = await loadDumpFiles(ctx, node, request.files, request.dumpedAt);
   const oldestAt = [...dumps.values()].map(({ at }) => at).toSorted()[0] ?? '';
   await assertNoNewerSet(ctx, node.name, dumps, oldestAt);
   const warn = createWarningReporter(ctx);

@@ -179,14 +179,12 @@ async function runMapItemsConcurrently(
     }
   };
   const failures: unknown[] = [];
-  const runMapItemsAndAbortOthersOnFailure = () =>
+  const runMapWorker = () =>
     runWaitingMapItems().catch((error: unknown) => {
       failures.push(error);
       sibling.abort(createGivenUpError(unwrapEngineError(error, execution)));
     });
-  await Promise.all(
-    Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runMapItemsAndAbortOthersOnFailure),
-  );
+  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runMapWorker));
   if (failures.length > 0) throw failures[0];
   return results;
 }

@@ -8,7 +8,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 import type { LocalCapture } from '../capture/captures.ts';
 import type { CapturePorts } from '../capture/database-capture.ts';
 import { createPhysicalCapture } from '../capture/physical.ts';
-import { awaitSnapshotAndStoreReference } from '../capture/volumes.ts';
+import { finishVolumeCapture } from '../capture/volumes.ts';
 import { snapshotVolumes } from './snapshots.ts';
 
 /** Creates the capture of the databases whose volumes are snapshotted while the node runs. */
@@ -33,7 +33,7 @@ export function createRunningVolumeCapture(
     if (snapshot === undefined) throw new TypeError('one volume has one snapshot');
     return {
       id: snapshot.id,
-      store: (own, position, control) => awaitSnapshotAndStoreReference(snapshot, position, own, ports, control),
+      store: (own, position, control) => finishVolumeCapture(snapshot, position, own, ports, control),
     };
   });
 }

@@ -56,7 +56,7 @@ export async function snapshotVolumes(
 }
 
 /** Takes a snapshot of a volume, and waits until it is ready. */
-export async function snapshotVolumeAndAwaitReady(
+export async function takeVolumeSnapshot(
   volume: Volume,
   context: VolumeSnapshotContext,
   onProgress: (line: string) => void,

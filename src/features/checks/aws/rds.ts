@@ -35,7 +35,7 @@ export const createRdsSnapshotReadinessCheck = (
           const found = await inspect(source, copied);
           const refusal = explainWhyNotCopyable({ kind: source.kind, source: source.id, engine: found.engine });
           if (refusal && isSecondVaultCopiedOnAws(config)) throw new SourceUnusable(refusal.message, refusal.remedy);
-          return describeSourceAndCheckEncryption(source, found);
+          return toSourceFindings(source, found);
         })),
       );
     }
@@ -49,10 +49,7 @@ export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
   (await import('../../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );
 
-function describeSourceAndCheckEncryption(
-  { component, kind, id }: SnapshotSource,
-  found: RdsSourceInfo,
-): CheckFinding[] {
+function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): CheckFinding[] {
   const about = `${component}: ${kind} ${id}, ${found.engine} ${found.engineVersion}, ${found.status}`;
   if (found.encrypted) return [toOkFinding(about)];
   const remedy = 'Copy a snapshot of it with a KMS key of yours, and restore the database from that copy.';

@@ -89,7 +89,7 @@ interface SpoolScan extends SpoolInfo {
 export function readSpoolSummary(folder: string): SpoolInfo | undefined {
   try {
     if (!existsSync(folder) || listNewestSnapshotAndLogs(folder).logs.length === 0) return undefined;
-    return readAndValidateSpoolLog(folder);
+    return scanSpoolLog(folder);
   } catch (error) {
     throw createSpoolError(folder, error);
   }
@@ -149,7 +149,7 @@ export class Spool {
       if (readAcknowledgedPosition(folder).number === 0 && listNewestSnapshotAndLogs(folder).logs.length === 0)
         createEmptyLogFile(folder, 1);
       if (readSpoolId(folder) === undefined) writeFileAtomicallySync(join(folder, ID_FILE), randomUUID());
-      const found = readAndValidateSpoolLog(folder);
+      const found = scanSpoolLog(folder);
       removeEarlierLogs(folder, found.number);
       return new Spool(folder, found);
     } catch (error) {
@@ -263,7 +263,7 @@ export class Spool {
 }
 
 /** Throws `LogDamaged` if an acknowledged change is missing. */
-function readAndValidateSpoolLog(folder: string): SpoolScan {
+function scanSpoolLog(folder: string): SpoolScan {
   const acknowledged = readAcknowledgedPosition(folder);
   const number = Math.max(acknowledged.number, ...listNewestSnapshotAndLogs(folder).logs);
   const file = getLogPath(folder, number);

@@ -83,14 +83,14 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   let isStopping = false;
   let stopReported: PromiseWithResolvers<void> | undefined;
 
-  const killWorkerAndFinish = (): void => {
+  const shutDown = (): void => {
     isFinished = true;
     worker?.kill();
     finished.resolve();
   };
   const sendToLightningd = (text: string): void => void (isFinished || output.write(text));
 
-  const startWorkerAndResendPending = (): void => {
+  const launchWorker = (): void => {
     const started = startWorker(isCompared);
     worker = started;
     const splitMessages = createMessageSplitter();
@@ -120,7 +120,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
       ),
     );
     await pause(delay);
-    if (!isFinished) startWorkerAndResendPending();
+    if (!isFinished) launchWorker();
   };
 
   /** Forwards the worker's notifications to lightningd, and exactly one response per request. */
@@ -157,7 +157,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
       if (!wasLast || pending.length > 0) continue;
       const reported = version;
       await askWorkerToReportStop();
-      if (pending.length === 0 && version === reported) killWorkerAndFinish();
+      if (pending.length === 0 && version === reported) shutDown();
     }
   };
 
@@ -191,17 +191,17 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
           ? describeOversizedChange(error.sizeBytes)
           : `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`;
       sendToLightningd(serializeLogMessage('error', problem));
-      killWorkerAndFinish();
+      shutDown();
     }
   });
   // A closed input proves that lightningd has stopped only if `shutdown` came first.
   const onInputClosed = (): void =>
-    isStopping && !isFinished ? void askWorkerToReportStop().then(killWorkerAndFinish) : killWorkerAndFinish();
+    isStopping && !isFinished ? void askWorkerToReportStop().then(shutDown) : shutDown();
   const closed = Promise.withResolvers<void>();
   for (const gone of ['end', 'close', 'error']) input.on(gone, closed.resolve);
   void closed.promise.then(onInputClosed);
-  output.on('error', killWorkerAndFinish);
-  signal?.addEventListener('abort', killWorkerAndFinish);
-  startWorkerAndResendPending();
+  output.on('error', shutDown);
+  signal?.addEventListener('abort', shutDown);
+  launchWorker();
   await finished.promise;
 }

@@ -61,14 +61,14 @@ export class WriterSession implements Writer {
     const receivedBefore = this.#framesReceived;
     this.#socket.write(encodeFrame(KIND.ping));
     return new Promise((resolve) => {
-      const stopPollingAndResolve = (isAlive: boolean) => {
+      const settle = (isAlive: boolean) => {
         clearInterval(pollTimer);
         resolve(isAlive);
       };
       const deadline = performance.now() + PING_TIMEOUT_MS;
       const pollTimer = setInterval(() => {
-        if (this.#socket.destroyed || performance.now() > deadline) stopPollingAndResolve(false);
-        else if (this.#framesReceived > receivedBefore) stopPollingAndResolve(true);
+        if (this.#socket.destroyed || performance.now() > deadline) settle(false);
+        else if (this.#framesReceived > receivedBefore) settle(true);
       }, 20);
     });
   }

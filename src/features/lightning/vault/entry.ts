@@ -52,7 +52,7 @@ export const EntryDamaged = defineError('EntryDamaged', 'violation', (key: strin
   'Do not restore from this vault. Find out who can write to it.',
 ]);
 
-export async function encodeAndSignEntry(
+export async function createSignedEntry(
   fields: Omit<Header, 'format' | 'payload' | 'key'>,
   payload: Uint8Array,
   signer: Signer,
@@ -66,14 +66,14 @@ export async function encodeAndSignEntry(
 }
 
 /** Throws `EntryDamaged` unless the entry is intact and signed, by the key with the expected fingerprint if given. */
-export function decodeAndVerifyEntry(objectKey: string, bytes: Uint8Array, expectedSignerFingerprint?: string): Entry {
-  const { header, payload } = decodeAndVerifyHeader(objectKey, bytes, expectedSignerFingerprint);
+export function decodeSignedEntry(objectKey: string, bytes: Uint8Array, expectedSignerFingerprint?: string): Entry {
+  const { header, payload } = decodeSignedHeader(objectKey, bytes, expectedSignerFingerprint);
   if (sha256(payload) !== header.payload) throw new EntryDamaged(objectKey, 'its payload has changed');
   return { header, payload, bytes, sha256: sha256(bytes) };
 }
 
 /** Throws `EntryDamaged` unless the header is intact and signed. Does not verify the payload. */
-export function decodeAndVerifyHeader(
+export function decodeSignedHeader(
   objectKey: string,
   bytes: Uint8Array,
   expectedSignerFingerprint?: string,

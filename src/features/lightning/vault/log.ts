@@ -5,11 +5,11 @@ import { compressZstdSync, createCompressor, createDecompressor } from '../../..
 import { getLightningKey, getLightningPrefix } from '../../../vault/layout.ts';
 import { findNewestNumber } from '../../../vault/numbered.ts';
 import {
-  decodeAndVerifyEntry,
+  createSignedEntry,
+  decodeSignedEntry,
   type Entry,
   EntryDamaged,
   type EntryLink,
-  encodeAndSignEntry,
   type Header,
 } from './entry.ts';
 
@@ -34,7 +34,7 @@ export async function readVerifiedEntry(
   const key = getLightningKey(node, entryNumber);
   const bytes = await vault.get(key, MAX_ENTRY_BYTES);
   if (bytes === undefined) return undefined;
-  const entry = decodeAndVerifyEntry(key, bytes, signedBy);
+  const entry = decodeSignedEntry(key, bytes, signedBy);
   if (entry.header.node !== node || entry.header.n !== entryNumber)
     throw new EntryDamaged(key, 'it is a copy of another entry');
   return entry;
@@ -82,7 +82,7 @@ export async function buildNextEncryptedEntry(
       ? createCompressor('zstd')(toByteStream(payload))
       : toByteStream(compressZstdSync(payload));
   const sealed = await joinChunks(encryption.filter({ node })(compressed));
-  return encodeAndSignEntry(header, sealed, signer);
+  return createSignedEntry(header, sealed, signer);
 }
 
 /**
@@ -93,7 +93,7 @@ export const putEntryIfAbsent = ({ vault }: Pick<LogLocation, 'vault'>, { header
   vault.putOnce(getLightningKey(header.node, header.n), bytes);
 
 /** Returns the original payload that was passed to `buildNextEncryptedEntry`. Rejects as `decrypt` does. */
-export async function decryptAndDecompressPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
+export async function openPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
   const key = getLightningKey(header.node, header.n);
   const toDamageError = (cause: unknown) => new EntryDamaged(key, String(cause));
   return await joinChunks(createDecompressor('zstd', toDamageError)(decrypt(toByteStream(payload))));

@@ -3,7 +3,7 @@ import type { ByteFilter } from '../../../core/ports.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { rebuildDatabase } from '../log/rebuild.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { decryptAndDecompressPayload, type LogLocation, readVerifiedEntry } from './log.ts';
+import { type LogLocation, openPayload, readVerifiedEntry } from './log.ts';
 
 export interface VaultRebuild extends LogLocation {
   readonly decrypt: ByteFilter;
@@ -45,7 +45,7 @@ export async function downloadLogFiles(
       throw new EntryDamaged(name, 'it does not follow the one before it');
     previous = entry;
     const { kind } = entry.header;
-    await appendFile(kind === 'database' ? database : log, await decryptAndDecompressPayload(entry, decrypt));
+    await appendFile(kind === 'database' ? database : log, await openPayload(entry, decrypt));
     if (kind === 'database') version = entry.header.version ?? 0;
   }
   if (version === undefined) return { snapshot: undefined, logs: [1] };

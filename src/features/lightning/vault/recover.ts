@@ -10,13 +10,7 @@ import { checkIntegrityAndReadVersion, rebuildDatabase } from '../log/rebuild.ts
 import { decodeRecord, RECORD } from '../log/record.ts';
 import { startNewLogFromDatabase } from '../log/reset.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import {
-  decryptAndDecompressPayload,
-  type LogLocation,
-  type LogWriter,
-  readNewestEntry,
-  readVerifiedEntry,
-} from './log.ts';
+import { type LogLocation, type LogWriter, openPayload, readNewestEntry, readVerifiedEntry } from './log.ts';
 import { downloadLogFiles } from './rebuild.ts';
 import { claimWriteStream, getWritesStreamName } from './writes.ts';
 
@@ -73,7 +67,7 @@ async function rebuildFromLogAndSingleWrites(
     await appendUnshippedWritesToLog(folder, files, { location, last: newestWriteEntry, decrypt });
     const version = rebuildDatabase({ folder, files, to });
     const ahead = getVersionDelta(newestWriteEntry.header.version ?? 0, version);
-    if (ahead < 0 && (await decryptAndDecompressPayload(newestWriteEntry, decrypt)).length === 0)
+    if (ahead < 0 && (await openPayload(newestWriteEntry, decrypt)).length === 0)
       throw new VaultBehind(location.node, location.vault.url, newestWriteEntry.header.version ?? 0, version);
     if (ahead < 0)
       throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
@@ -144,7 +138,7 @@ async function appendUnshippedWritesToLog(
     entry = before;
   }
   for (const entry of entries.reverse()) {
-    const record = decodeRecord(await decryptAndDecompressPayload(entry, decrypt));
+    const record = decodeRecord(await openPayload(entry, decrypt));
     if (record === undefined) continue;
     // Writes in the snapshot must not be replayed. Repeating the log's last write is harmless: it replaces itself.
     const ahead = getVersionDelta(version, record.version);

@@ -1,7 +1,7 @@
 import { sha256 } from '../../../io/digest.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
 import type { VaultCheck } from '../ports.ts';
-import { decodeAndVerifyHeader, EntryDamaged, type EntryLink } from './entry.ts';
+import { decodeSignedHeader, EntryDamaged, type EntryLink } from './entry.ts';
 import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readVerifiedEntry } from './log.ts';
 import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
 import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
@@ -27,7 +27,7 @@ export async function findShippingResumePoint(
     if (!(error instanceof EntryDamaged)) throw error;
     if (expectedSignerFingerprint !== undefined && (await isEntryValid({ vault, node }, n)))
       throw new OtherShipper(node);
-    recordAndWarnAboutDamage(options, n, error.message);
+    reportDamage(options, n, error.message);
   }
   const damaged = await vault.get(getLightningKey(node, n), MAX_ENTRY_BYTES);
   const unknown = { kind: 'writes', version: null, replica: { log: 1, position: 0 } } as const;
@@ -52,11 +52,7 @@ async function findNewestValidHeader(
   for (let at = highestEntryNumber; at > 0; at -= 1) {
     const key = getLightningKey(node, at);
     try {
-      const { header } = decodeAndVerifyHeader(
-        key,
-        (await vault.get(key, MAX_ENTRY_BYTES)) ?? Buffer.alloc(0),
-        signedBy,
-      );
+      const { header } = decodeSignedHeader(key, (await vault.get(key, MAX_ENTRY_BYTES)) ?? Buffer.alloc(0), signedBy);
       if (header.node === node && header.n === at) return header;
     } catch (error) {
       if (!(error instanceof EntryDamaged)) throw error;
@@ -65,7 +61,7 @@ async function findNewestValidHeader(
   return undefined;
 }
 
-function recordAndWarnAboutDamage(options: VaultMaintenanceOptions, damagedEntryNumber: number, message: string): void {
+function reportDamage(options: VaultMaintenanceOptions, damagedEntryNumber: number, message: string): void {
   const { folder, writer } = options;
   const { url } = writer.vault;
   const before = readLastVaultCheckResult(folder, url);

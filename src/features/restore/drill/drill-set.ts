@@ -145,13 +145,7 @@ async function drillInTemporaryServers(
         ? await runStep(`restore ${part.component}`, () =>
             restoreFromPgBackRest({ ...part, reference }, restoreProtocol, { servers: physical, logins }, options),
           )
-        : await restorePartAndReadPosition(
-            part,
-            restoreProtocol,
-            servers.get(getServerKey(part.spec)),
-            runStep,
-            options,
-          );
+        : await drillPart(part, restoreProtocol, servers.get(getServerKey(part.spec)), runStep, options);
       const login = servers.get(getServerKey(part.spec))?.getLogin(part.component);
       if (login !== undefined) logins.set(part.component, login);
       restored.push({
@@ -224,7 +218,7 @@ async function restoreFromPgBackRest(
 }
 
 /** Restores a dump, or opens another artifact, and returns its reading. */
-async function restorePartAndReadPosition(
+async function drillPart(
   { component, role, artifact }: Part,
   restoreProtocol: RestoreProtocol,
   server: IsolatedServer | undefined,

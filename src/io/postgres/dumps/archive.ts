@@ -208,7 +208,7 @@ function createBackgroundDecompressionSink(
   pending: PendingWork,
 ): ByteSink {
   const decoded = new Promise<void>((resolve, reject) => {
-    const feedRowsAndFreeBuffer = (buffer: Buffer) => {
+    const consumeChunk = (buffer: Buffer) => {
       try {
         rows.feed(buffer);
         detachChunkBuffer(buffer);
@@ -217,7 +217,7 @@ function createBackgroundDecompressionSink(
       }
     };
     // Deferred, so that the handler returns at once and the decoder keeps working while the rows are processed.
-    decoder.on('data', (buffer: Buffer) => void setImmediate(feedRowsAndFreeBuffer, buffer));
+    decoder.on('data', (buffer: Buffer) => void setImmediate(consumeChunk, buffer));
     decoder.on('end', () => void setImmediate(resolve)).on('error', reject);
   }).catch((cause: unknown) => {
     throw cause instanceof DumpDamaged ? cause : new DumpDamaged('a compressed block cannot be read', { cause });

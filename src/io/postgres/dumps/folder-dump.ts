@@ -37,7 +37,7 @@ export async function readFolderDump(
     bytes += byteCount;
     onRead(byteCount);
   };
-  const readAndVerifyTableRows = async (entry: TocEntry) => {
+  const scanTable = async (entry: TocEntry) => {
     const name = requireDataFileName(entry, names);
     // Tables that no query needs are read too: only the last line shows that a file is complete.
     const rows = createRowReaderIfQueried(entry, head, folds) ?? createRowSkipper(entry);
@@ -49,7 +49,7 @@ export async function readFolderDump(
   const queue = toGenerator(head.entries.filter(isTableDataEntry));
   const readQueuedTableFiles = async () => {
     // On a failure this loop closes the shared generator, which stops the other readers too.
-    for (const entry of queue) await readAndVerifyTableRows(entry);
+    for (const entry of queue) await scanTable(entry);
   };
   await Promise.all(Array.from({ length: FILE_CONCURRENCY }, readQueuedTableFiles));
   return buildArchiveSummaryAndFacts(head, folds, bytes);

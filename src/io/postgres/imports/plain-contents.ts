@@ -70,7 +70,7 @@ export async function extractTocFromPlainDump(parts: AsyncIterable<SqlPart>): Pr
       const next = parseEntryHeader(text, settings);
       if (next !== undefined) entries.push((entry = next));
     } else if (isComplete) throw new DumpDamaged('it continues after its last line');
-    else classifyAndRecordStatement(text, entry, entries, settings);
+    else recordStatement(text, entry, entries, settings);
   }
   if (!isComplete) throw new DumpDamaged('it ends without its last line');
   return { entries, about };
@@ -113,7 +113,7 @@ function parseEntryHeader(comment: string, settings: ReadonlyMap<string, string>
 export const hasData = (headerCommentPrefix: string | undefined, tocEntryKind: string | undefined): boolean =>
   headerCommentPrefix === 'Data for ' && (tocEntryKind === 'TABLE DATA' || tocEntryKind === 'BLOBS');
 
-function classifyAndRecordStatement(
+function recordStatement(
   sql: string,
   entry: PlainEntry | undefined,
   entries: PlainEntry[],

@@ -25,7 +25,7 @@ import {
   buildMissingRoleOmission,
   buildRecreateSql,
   chooseObjectOwner,
-  splitGrantsAndExpandLargeObjects,
+  listGrantStatements,
 } from './recreate.ts';
 
 /** Who creates the objects in a database, and who will own them. */
@@ -263,7 +263,7 @@ export class DatabaseFiller {
   /** Runs the statements one by one, because each may name a missing role. */
   private async applyGrants(entry: TocEntry): Promise<void> {
     if (this.getRefusalIfDependencyOmitted(entry) !== undefined) return;
-    for (const statement of splitGrantsAndExpandLargeObjects(entry, this.entries)) {
+    for (const statement of listGrantStatements(entry, this.entries)) {
       const role = parseGrantee(statement);
       if (role !== undefined && !this.context.facts.roles.has(role)) {
         if (!statement.startsWith('REVOKE')) appendToListInMap(this.ungranted, role, statement);

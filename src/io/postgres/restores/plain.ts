@@ -48,11 +48,11 @@ async function writeDumpToStdin({ stdin, ended }: RunningTool, dump: AsyncIterab
 /** Resolves when a stream accepts more data or has closed. */
 function waitForDrain(stream: Writable): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const resolveAndRemoveListeners = () => {
-    stream.off('drain', resolveAndRemoveListeners).off('close', resolveAndRemoveListeners);
+  const stopWaiting = () => {
+    stream.off('drain', stopWaiting).off('close', stopWaiting);
     resolve();
   };
-  stream.on('drain', resolveAndRemoveListeners).on('close', resolveAndRemoveListeners);
+  stream.on('drain', stopWaiting).on('close', stopWaiting);
   return promise;
 }
 

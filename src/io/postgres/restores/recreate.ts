@@ -56,16 +56,13 @@ export const appendGrantsToLastStatement = (
 const listEntryGrants = ({ id }: TocEntry, entries: readonly TocEntry[]): string[] =>
   entries
     .filter(({ kind, needs }) => kind === 'ACL' && needs.includes(id))
-    .flatMap((acl) => splitGrantsAndExpandLargeObjects(acl, entries));
+    .flatMap((acl) => listGrantStatements(acl, entries));
 
 /**
  * Returns the statements of an ACL entry. From version 17 on, an entry for many large objects has them only for the
  * first object, so they are repeated for the others.
  */
-export function splitGrantsAndExpandLargeObjects(
-  { tag, needs, sql }: TocEntry,
-  entries: readonly TocEntry[],
-): string[] {
+export function listGrantStatements({ tag, needs, sql }: TocEntry, entries: readonly TocEntry[]): string[] {
   const statements = splitStatements(sql);
   if (!tag.startsWith('LARGE OBJECTS ')) return statements;
   const [first = '', ...others] = parseLargeObjectIds(entries.find(({ id }) => id === needs[0])?.sql ?? '');

@@ -78,7 +78,7 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
           const owner = await ensureDumpRoles(server, dump, options);
           const login = { ...source, url: server.url('postgres', user ?? owner) };
           owners.set(database, user ?? owner);
-          return await createDatabaseAndRestoreDump(login, database, dump, restoreOptions);
+          return await restoreIntoNewDatabase(login, database, dump, restoreOptions);
         } finally {
           await dump.close();
         }
@@ -112,7 +112,7 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
   };
 }
 
-async function createDatabaseAndRestoreDump(
+async function restoreIntoNewDatabase(
   source: PostgresSource,
   database: string,
   dump: OpenedDump,

@@ -78,7 +78,7 @@ export function createPgBackRestClient({ stanza, via }: Stanza, environment: Nod
       (stderr || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`,
     );
   };
-  const runBackrestAndParseJson = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
+  const queryBackrest = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
     const stdout = await runBackrest([...args, '--output=json']);
     try {
       return schema.parse(JSON.parse(stdout.toString()));
@@ -104,14 +104,14 @@ export function createPgBackRestClient({ stanza, via }: Stanza, environment: Nod
       return /\d+(\.\d+)+/.exec(stdout)?.[0] ?? stdout.trim();
     },
     readInfo: async () => {
-      const [info] = await runBackrestAndParseJson([`--stanza=${stanza}`, 'info'], z.array(Info));
+      const [info] = await queryBackrest([`--stanza=${stanza}`, 'info'], z.array(Info));
       if (info === undefined) throw new ArchiveUnusable(stanza, 'it does not know this name');
       // One repository is enough: another may have been lost with the server.
       if ([info, ...info.repo].some(({ status }) => status.code === 0)) return info;
       throw new ArchiveUnusable(stanza, info.status.message);
     },
     listFiles: async (folder) => {
-      const listing = await runBackrestAndParseJson(['--recurse', ...buildRepoArgs('repo-ls', folder)], Listing);
+      const listing = await queryBackrest(['--recurse', ...buildRepoArgs('repo-ls', folder)], Listing);
       return new Map(Object.entries(listing).map(([path, { time = 0 }]) => [path, time]));
     },
     readSegment: async (folder, path) => {

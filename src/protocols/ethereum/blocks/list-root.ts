@@ -73,7 +73,7 @@ function writeSubtrieReference(
     first = next;
   }
   node[end++] = 0x80;
-  return wrapNodeAndWriteReference(trie, node, end, out, outOffset);
+  return writeNodeReference(trie, node, end, out, outOffset);
 }
 
 /** Counts the nibbles that two trie keys share from `depth` on. All keys sorted between them share these too. */
@@ -103,7 +103,7 @@ function writeExtensionReference(
     node,
     3,
   );
-  return wrapNodeAndWriteReference(
+  return writeNodeReference(
     trie,
     node,
     writeSubtrieReference(trie, firstKeyPosition, endKeyPosition, depth + sharedNibbleCount, node, pathEnd),
@@ -113,7 +113,7 @@ function writeExtensionReference(
 }
 
 /** The content of `node` starts at byte 3, leaving room for the longest RLP prefix it can need. */
-function wrapNodeAndWriteReference(
+function writeNodeReference(
   { keccak }: Trie,
   node: Uint8Array,
   nodeEnd: number,

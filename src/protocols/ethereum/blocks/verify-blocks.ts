@@ -67,7 +67,7 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
   };
 
   /** Counts the previous block's hash rule, once the next block has shown which rule applies. */
-  function countHashRuleAndSetFirstHash(hash: Uint8Array, rule: HashRule): void {
+  function settleBlockHash(hash: Uint8Array, rule: HashRule): void {
     rules[rule] = (rules[rule] ?? 0) + 1;
     if (state.first !== undefined && state.first.hash === '') state.first = { ...state.first, hash: toHex(hash) };
   }
@@ -80,7 +80,7 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
       ? all[0]
       : all.slice(1).find((other) => header !== undefined && isParentHash(hashHeader(header, other)));
     const settled = rule === undefined || rule === all[0] ? hash : bytes.subarray(parentAt, parentAt + 32);
-    countHashRuleAndSetFirstHash(settled, rule ?? all[0] ?? 'keccak');
+    settleBlockHash(settled, rule ?? all[0] ?? 'keccak');
     if (layout.number !== number + 1) throw new ChainBroken(`block ${layout.number} follows block ${number}`);
     if (rule !== undefined) return;
     const declared = toHex(bytes.subarray(parentAt, parentAt + 32));
@@ -102,7 +102,7 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     return { number: layout.number, hash, rules: all, header, unclear };
   }
 
-  function recordBlockAndCheckParent(bytes: Uint8Array): void {
+  function linkBlock(bytes: Uint8Array): void {
     const next = summarizeCurrentBlock(bytes);
     const { previous } = state;
     const at = getFieldPayloadStart(bytes, layout, FIELD.parentHash);
@@ -114,14 +114,13 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
   }
 
   /** Called after an unreadable block, because the following block then has no parent to be checked against. */
-  function countAndForgetPreviousBlock(): void {
-    if (state.previous !== undefined)
-      countHashRuleAndSetFirstHash(state.previous.hash, state.previous.rules[0] ?? 'keccak');
+  function breakParentLink(): void {
+    if (state.previous !== undefined) settleBlockHash(state.previous.hash, state.previous.rules[0] ?? 'keccak');
     state.previous = undefined;
   }
 
   /** Runs a check, and returns whether it passed. Records block damage as a problem; rethrows other errors. */
-  function runCheckAndRecordDamage(blockOffsetInStream: number, blockStartInBuffer: number, work: () => void): boolean {
+  function tryCheck(blockOffsetInStream: number, blockStartInBuffer: number, work: () => void): boolean {
     try {
       work();
       return true;
@@ -143,15 +142,10 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     getFirstProblem: () => problems[0],
     block(bytes, at, end, offset) {
       state.blocks += 1;
-      if (!runCheckAndRecordDamage(offset, at, () => parseBlockOffsetsIntoLayout(bytes, at, end, layout)))
-        return countAndForgetPreviousBlock();
-      if (
-        !runCheckAndRecordDamage(offset, at, () => recordBlockAndCheckParent(bytes)) &&
-        state.previous?.number !== layout.number
-      )
-        countAndForgetPreviousBlock();
-      if (onHeader !== undefined) runCheckAndRecordDamage(offset, at, () => onHeader(bytes, layout));
-      runCheckAndRecordDamage(offset, at, () => {
+      if (!tryCheck(offset, at, () => parseBlockOffsetsIntoLayout(bytes, at, end, layout))) return breakParentLink();
+      if (!tryCheck(offset, at, () => linkBlock(bytes)) && state.previous?.number !== layout.number) breakParentLink();
+      if (onHeader !== undefined) tryCheck(offset, at, () => onHeader(bytes, layout));
+      tryCheck(offset, at, () => {
         const { transactions, unchecked } = check(bytes, layout);
         state.transactions += transactions;
         state.unchecked += unchecked;
@@ -160,7 +154,7 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     report() {
       const { previous, ...found } = state;
       if (previous === undefined) return found;
-      countHashRuleAndSetFirstHash(previous.hash, previous.rules[0] ?? 'keccak');
+      settleBlockHash(previous.hash, previous.rules[0] ?? 'keccak');
       const others = previous.rules
         .slice(1)
         .map((rule) => ({ rule, hash: toHex(hashHeader(previous.header ?? previous.hash, rule)) }));

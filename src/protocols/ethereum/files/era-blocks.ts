@@ -171,7 +171,7 @@ function createEraRecordVerifier(keccak: Keccak) {
     );
   }
 
-  function verifyIndexAndSetArchiveId(record: StoreRecord): void {
+  function acceptIndex(record: StoreRecord): void {
     const first = headers[0];
     const last = headers.at(-1);
     const counts = Object.values(positions).map(({ length }) => length);
@@ -200,7 +200,7 @@ function createEraRecordVerifier(keccak: Keccak) {
     else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) verifyReceiptsRoot(record);
     else if (record.type === TYPE.difficulty) verifyTotalDifficulty(record);
     else if (record.type === TYPE.accumulator) verifyAccumulatorRecord(record);
-    else if (record.type === TYPE.index || record.type === TYPE.partsIndex) verifyIndexAndSetArchiveId(record);
+    else if (record.type === TYPE.index || record.type === TYPE.partsIndex) acceptIndex(record);
     return undefined;
   }
 

@@ -32,7 +32,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   let firstUnknownRecord: RecordHead | undefined;
 
   /** Returns undefined for a record of unknown type. */
-  async function readAndCountRecordIfKnownType(): Promise<StoreRecord | undefined> {
+  async function readKnownRecord(): Promise<StoreRecord | undefined> {
     const head = await readRecordHead(input);
     const known = TYPES.has(head.type) && head.reserved === 0;
     if (!known) firstUnknownRecord ??= head;
@@ -45,7 +45,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   /** Reads to the end, and returns whether all expected records, including the index, are present. */
   async function readToEndAndCheckCompleteness(): Promise<boolean> {
     try {
-      while (await input.hasMore()) await readAndCountRecordIfKnownType();
+      while (await input.hasMore()) await readKnownRecord();
     } catch (error) {
       if (error instanceof ChainFileDamaged) return false;
       throw error;
@@ -65,7 +65,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   return {
     async next(): Promise<StoreRecord> {
       for (;;) {
-        const record = await readAndCountRecordIfKnownType();
+        const record = await readKnownRecord();
         if (record !== undefined) return record;
       }
     },

@@ -3,7 +3,7 @@ import { convertLegacyIstanbulGenesisForImport } from './genesis.ts';
 import {
   getLowercasedGenesisConfig,
   isNonZeroConfigValue,
-  lowercaseKeysAndDropNulls,
+  normalizeRules,
   type Rules,
   readTransitions,
 } from './rules.ts';
@@ -46,7 +46,7 @@ export const CHECKPOINT_BLOCKS = 1024;
 export function detectNonVotingValidatorSource(genesis: unknown): 'contract' | 'transition' | undefined {
   const rules = getLowercasedGenesisConfig(genesis);
   const transitions = readTransitions(rules);
-  const sections = [rules['qbft'], rules['ibft'], ...transitions].map(lowercaseKeysAndDropNulls);
+  const sections = [rules['qbft'], rules['ibft'], ...transitions].map(normalizeRules);
   if (sections.some(({ validatorcontractaddress }) => isNonZeroConfigValue(validatorcontractaddress)))
     return 'contract';
   return transitions.some(({ validators }) => isNonZeroConfigValue(validators)) ? 'transition' : undefined;
@@ -59,7 +59,7 @@ export function detectNonVotingValidatorSource(genesis: unknown): 'contract' | '
 function addOneSecondBlockPeriodIfMissing(genesis: unknown): unknown {
   const rules = getLowercasedGenesisConfig(genesis);
   const name = ['ibft', 'qbft'].find((each) => each in rules);
-  const engine = lowercaseKeysAndDropNulls(rules[name ?? '']);
+  const engine = normalizeRules(rules[name ?? '']);
   if (name === undefined || isNonZeroConfigValue(engine['blockperiodseconds'])) return undefined;
   return { ...(genesis as object), config: { ...rules, [name]: { ...engine, blockperiodseconds: 1 } } };
 }

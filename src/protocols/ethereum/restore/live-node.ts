@@ -6,7 +6,7 @@ import { systemRetryTiming } from '../../retry.ts';
 import { type RpcAddress, toRpcEndpoint } from '../nodes/address.ts';
 import { callOne, fetchBlockHashes, fetchHeadNumber, type NodeConnection } from '../nodes/calls.ts';
 import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
-import { lowercaseKeysAndDropNulls } from './rules.ts';
+import { normalizeRules } from './rules.ts';
 
 /** A node that may or may not have survived. A call that fails rejects with a `LedgerholdError`. */
 export interface LiveNode {
@@ -44,10 +44,8 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
       });
       if (outcome === undefined || 'error' in outcome) return undefined;
       // With IBFT and QBFT, GoQuorum may report the config under `istanbul` instead of `eth`.
-      const protocols = Object.values(
-        lowercaseKeysAndDropNulls(lowercaseKeysAndDropNulls(outcome.result)['protocols']),
-      );
-      return protocols.map((each) => lowercaseKeysAndDropNulls(each)['config']).find((config) => config !== undefined);
+      const protocols = Object.values(normalizeRules(normalizeRules(outcome.result)['protocols']));
+      return protocols.map((each) => normalizeRules(each)['config']).find((config) => config !== undefined);
     },
   };
 }

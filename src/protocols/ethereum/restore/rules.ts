@@ -3,7 +3,7 @@ import { isObject } from '../../../core/json.ts';
 export type Rules = Readonly<Record<string, unknown>>;
 
 /** Lowercases an object's keys and drops null fields. Returns an empty object for any other value. */
-export function lowercaseKeysAndDropNulls(value: unknown): Rules {
+export function normalizeRules(value: unknown): Rules {
   if (!isObject(value)) return {};
   const fields = Object.entries(value).filter(([, each]) => each !== null);
   return Object.fromEntries(fields.map(([name, each]) => [name.toLowerCase(), each]));
@@ -11,11 +11,11 @@ export function lowercaseKeysAndDropNulls(value: unknown): Rules {
 
 /** The `config` of a genesis file. */
 export const getLowercasedGenesisConfig = (genesis: unknown): Rules =>
-  lowercaseKeysAndDropNulls(lowercaseKeysAndDropNulls(genesis)['config']);
+  normalizeRules(normalizeRules(genesis)['config']);
 
 /** GoQuorum's transitions. Besu has a list for each engine instead, and does not report them. */
 export function readTransitions({ transitions }: Rules): Rules[] {
-  return Array.isArray(transitions) ? transitions.map(lowercaseKeysAndDropNulls) : [];
+  return Array.isArray(transitions) ? transitions.map(normalizeRules) : [];
 }
 
 /** False for the placeholders that GoQuorum reports for an unset option: 0, the zero address, an empty list. */
@@ -40,7 +40,7 @@ const CLIQUE_DEFAULTS: Rules = { epochlength: 30_000, blockperiodseconds: 15, cr
  */
 export function findLiveRulesDifferingFromGenesis(genesis: unknown, reported: unknown): string[] {
   const written = getLowercasedGenesisConfig(genesis);
-  const live = lowercaseKeysAndDropNulls(reported);
+  const live = normalizeRules(reported);
   // Besu knows the Petersburg fork by two names.
   const file: Rules = { petersburgblock: written['constantinoplefixblock'], ...written };
   const general = Object.entries(live).filter(
@@ -60,12 +60,12 @@ function listDifferingEngineSettings(engine: string, file: Rules, live: Rules): 
     const isImplied = readTransitions(file).some(({ algorithm }) => toCanonicalConfigText(algorithm) === engine);
     return isImplied ? [] : [engine];
   }
-  const fields = Object.entries(lowercaseKeysAndDropNulls(live[engine])).filter(
+  const fields = Object.entries(normalizeRules(live[engine])).filter(
     ([name, value]) => isNonZeroConfigValue(value) && !LOCAL.test(name),
   );
   return listLiveFieldsDifferingFromFile(`${engine}.`, fields, {
     ...(engine === 'clique' && CLIQUE_DEFAULTS),
-    ...lowercaseKeysAndDropNulls(file[engine]),
+    ...normalizeRules(file[engine]),
   });
 }
 
@@ -93,7 +93,7 @@ function listLiveFieldsDifferingFromFile(
 function toCanonicalConfigText(value: unknown): string {
   if (Array.isArray(value)) return value.map(toCanonicalConfigText).join(',');
   if (isObject(value)) {
-    const fields = Object.entries(lowercaseKeysAndDropNulls(value)).map(
+    const fields = Object.entries(normalizeRules(value)).map(
       ([name, each]) => `${name}=${toCanonicalConfigText(each)}`,
     );
     return fields.toSorted().join(' ');

@@ -65,7 +65,7 @@ const Genesis = z.looseObject({ config: Config, extradata: Digits.default('') })
 
 /** Names the field for which `parseConsensus` refuses a genesis. Undefined if it does not. */
 export function describeGenesisFormError(genesis: unknown): string | undefined {
-  let [issue] = Genesis.safeParse(lowercaseKeysDeepAndDropAlloc(genesis)).error?.issues ?? [];
+  let [issue] = Genesis.safeParse(normalizeGenesis(genesis)).error?.issues ?? [];
   if (issue === undefined) return undefined;
   const path = [...issue.path];
   // Of a union's variants, the first is the one with fields to name.
@@ -95,7 +95,7 @@ const EXPECTED_FORMS: Readonly<Record<string, string>> = {
 
 /** Returns undefined if the value is not a genesis file, or if its consensus settings have an unknown format. */
 export function parseConsensus(genesis: unknown): Consensus | undefined {
-  const parsed = Genesis.safeParse(lowercaseKeysDeepAndDropAlloc(genesis));
+  const parsed = Genesis.safeParse(normalizeGenesis(genesis));
   if (!parsed.success) return undefined;
   const { config } = parsed.data;
   const bft = config.ibft2 ?? config.ibft ?? config.istanbul ?? config.qbft;
@@ -190,13 +190,13 @@ function readValidatorContractSwitch(
 }
 
 /** Ethereum clients treat genesis field names as case-insensitive. Drops `alloc`, which is not needed here. */
-function lowercaseKeysDeepAndDropAlloc(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(lowercaseKeysDeepAndDropAlloc);
+function normalizeGenesis(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(normalizeGenesis);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, each]) => [
       name.toLowerCase(),
-      name === 'alloc' ? undefined : lowercaseKeysDeepAndDropAlloc(each),
+      name === 'alloc' ? undefined : normalizeGenesis(each),
     ]),
   );
 }

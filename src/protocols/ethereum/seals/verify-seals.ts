@@ -73,7 +73,7 @@ function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
     validators = createValidatorSet(next);
   }
 
-  function forgetValidatorsAndReportOnce(number: number, reason: string): ChainProblem[] {
+  function markValidatorsUnknown(number: number, reason: string): ChainProblem[] {
     validators = undefined;
     if (reportedUnknown) return [];
     reportedUnknown = true;
@@ -81,7 +81,7 @@ function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
   }
 
   /** Finds the validators of a span, and compares them with those that its headers list. */
-  function updateValidatorsAndReportMismatch({ first, protocol, listed, byContract }: SealSpan): ChainProblem[] {
+  function reconcileValidators({ first, protocol, listed, byContract }: SealSpan): ChainProblem[] {
     const isTrusted = first === 0 || isLastHashTrusted || ranges.at(-1)?.byContract === true;
     if (byContract) {
       validators = undefined;
@@ -105,13 +105,13 @@ function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
     if (protocol !== 'clique' && listed.length === 0) {
       // With contract-selected validators, block 0 lists none, and the contract applies from block 1 at the earliest.
       if (first === 0) return [];
-      return forgetValidatorsAndReportOnce(
+      return markValidatorsUnknown(
         first,
         'its header lists no validators, and the genesis names no contract for them at this block',
       );
     }
     if (validators === undefined) {
-      return forgetValidatorsAndReportOnce(
+      return markValidatorsUnknown(
         first,
         'the validators of this block follow from earlier blocks, which are not in these files',
       );
@@ -206,7 +206,7 @@ function createSpanVerifier(consensus: Consensus, isLastHashTrusted: boolean) {
     span(span: SealSpan): ChainProblem[] {
       const { first, last, protocol, groups, vote } = span;
       if (protocol === 'none') return first === 0 ? [] : findUnsealedProblems(first, consensus);
-      const problems = [...updateValidatorsAndReportMismatch(span), ...findUnappliedGenesisValidatorOverrides(span)];
+      const problems = [...reconcileValidators(span), ...findUnappliedGenesisValidatorOverrides(span)];
       if (first === 0) return problems;
       mergeSpanIntoCommittedRanges(span);
       for (const group of groups) {

@@ -54,7 +54,7 @@ export async function restoreKeys(
     }),
     chain: describeHeightRelativeToCapture((await readTip(rpc)).height, set.lastBlock.height),
     balances: await describeBalanceChangesSinceCapture(rpc, set),
-    ...(await fetchPauseStateAndResumeAdvice(node, rpc, chainWarnings)),
+    ...(await fetchResumeAdvice(node, rpc, chainWarnings)),
   };
 }
 
@@ -66,7 +66,7 @@ const describeHeightRelativeToCapture = (currentHeight: number, capturedHeight: 
 const describeUnknownSubscriptions = (unknown: readonly Subscription[]): string =>
   `subscriptions to what the node does not know yet (${unknown.length}): ${joinFirstTenNames(unknown)}. Run this again when it has caught up, and before its first backup`;
 
-async function fetchPauseStateAndResumeAdvice(
+async function fetchResumeAdvice(
   { blockchain }: MultiChainNode,
   rpc: WalletRpc,
   chainWarnings: readonly string[],

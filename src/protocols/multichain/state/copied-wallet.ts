@@ -12,7 +12,7 @@ const copied = new WeakMap<object, readonly string[]>();
 export const getCachedWalletAddresses = (node: object): readonly string[] => copied.get(node) ?? [];
 
 /** Reads a stopped node's `wallet.dat` and caches its addresses for `getCachedWalletAddresses`. Undefined for another format. */
-export async function readAndCacheWalletAddresses(
+export async function loadWalletAddresses(
   node: object,
   folder: string,
   format: PublicAddressFormat,

@@ -7,7 +7,7 @@ import { Block, ChainParameters, KeysDocument } from '../document.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { listOwnedAndWatchedAddresses } from '../wallet.ts';
-import { readAndCacheWalletAddresses } from './copied-wallet.ts';
+import { loadWalletAddresses } from './copied-wallet.ts';
 import { splitDataFolderIntoTarChunks } from './files.ts';
 import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
 import { assertReplicaRunsLocally, assertWalletUsableAfterRestart, createReplicaControls } from './replica.ts';
@@ -47,7 +47,7 @@ async function captureDataFolder(
   await assertReplicaRunsLocally(node, state);
   const archiveDataFolder = async () => {
     const since = performance.now();
-    const ownedAddresses = await readAndCacheWalletAddresses(node, state.folder, parameters);
+    const ownedAddresses = await loadWalletAddresses(node, state.folder, parameters);
     const record: StateRecord =
       ownedAddresses === undefined
         ? reported

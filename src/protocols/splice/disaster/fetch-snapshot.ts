@@ -57,7 +57,7 @@ export async function downloadAndStoreSnapshot<T>(
       headers: { authorization: `Bearer ${await fetchAccessToken(api, http, ports)}` },
       signal: ports.signal,
       consumeBody: async (body) => {
-        result = await extractAndStoreMigrationDump(body, endpoint, handlers);
+        result = await storeMigrationDump(body, endpoint, handlers);
       },
     });
     if (result !== undefined) return result;
@@ -81,7 +81,7 @@ function buildSnapshotQuery({ at, isForced, migrationId }: DataSnapshotRequest):
   });
 }
 
-async function extractAndStoreMigrationDump<T>(
+async function storeMigrationDump<T>(
   body: AsyncIterable<Uint8Array>,
   endpoint: string,
   { store, check }: DumpHandlers<T>,

@@ -50,7 +50,7 @@ const trimFractionalZeros = (timestamp: string): string => timestamp.replace(/(\
 const passesTimeFilter = ({ confirmed }: SnapshotRecord, wantedTime: string | undefined): boolean =>
   wantedTime === undefined || trimFractionalZeros(confirmed) === trimFractionalZeros(wantedTime);
 
-const selectAndStripExtension = (names: readonly string[], extension: string): string[] =>
+const listStems = (names: readonly string[], extension: string): string[] =>
   names.filter((name) => name.endsWith(extension)).map((name) => name.slice(0, -extension.length));
 
 /** The newest snapshot of a node, for `confirmedTime` if that is given. Rejects with `NoSnapshot`. */
@@ -60,7 +60,7 @@ export async function findNewestSnapshot(
   confirmedTime: string | undefined,
 ): Promise<SnapshotRecord> {
   const others: string[] = [];
-  for (const name of selectAndStripExtension(await records.listNames(getSnapshotPrefix(node)), '.json').toReversed()) {
+  for (const name of listStems(await records.listNames(getSnapshotPrefix(node)), '.json').toReversed()) {
     const record = await records.readSigned(`${name}.json`, SnapshotRecord);
     if (record === undefined) continue;
     if (passesTimeFilter(record, confirmedTime)) return record;
@@ -81,7 +81,7 @@ export async function listMatchingSnapshotsAndOrphanedDumps(
   { confirmed, now }: { readonly confirmed: string; readonly now: Date },
 ): Promise<readonly string[]> {
   const names = await records.listNames(getSnapshotPrefix(node));
-  const recorded = selectAndStripExtension(names, '.json');
+  const recorded = listStems(names, '.json');
   const others: string[] = [];
   const found: string[] = [];
   for (const name of recorded) {
@@ -92,7 +92,7 @@ export async function listMatchingSnapshotsAndOrphanedDumps(
     else others.push(record.confirmed);
   }
   const yesterday = getSnapshotName({ node, takenAt: toInstant(new Date(now.getTime() - DAY)) });
-  found.push(...selectAndStripExtension(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
+  found.push(...listStems(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
   if (found.length === 0) throw new NoSnapshot(node, confirmed, others);
   return found;
 }

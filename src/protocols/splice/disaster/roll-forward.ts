@@ -36,7 +36,7 @@ export const rollForward: LedgerCommand<SpliceNode> = {
     const version = await fetchSupportedVersion(node, ports);
     const announced = await fetchAnnouncedSuccessor(node, ports);
     const successor = optionValue ?? announced.successor;
-    const caughtUp = await waitAndCheckNoNewEvents(ports, seconds, successor);
+    const caughtUp = await observeCatchUp(ports, seconds, successor);
     const { now } = caughtUp;
     if (
       now !== undefined &&
@@ -201,7 +201,7 @@ interface CatchUpStatus {
 }
 
 /** Following Splice's documentation, a participant counts as caught up once no new events arrive. */
-async function waitAndCheckNoNewEvents(
+async function observeCatchUp(
   ports: LedgerCommandPorts,
   seconds: number,
   successorSynchronizerId: string | undefined,

@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isQuorumWithoutConsensusEngine } from '../../../../protocols/ethereum/restore/import-method.ts';
-import { getLowercasedGenesisConfig, lowercaseKeysAndDropNulls } from '../../../../protocols/ethereum/restore/rules.ts';
+import { getLowercasedGenesisConfig, normalizeRules } from '../../../../protocols/ethereum/restore/rules.ts';
 import { type ChainClient, initChain } from './client.ts';
 import { withRunningClient } from './running-client.ts';
 
@@ -20,7 +20,7 @@ export async function isTesseraMissingAllPayloads(
   // Queries through a throwaway Istanbul chain: a Raft node cannot both reach Tessera and keep Raft's port closed.
   const config = isQuorumWithoutConsensusEngine(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
   const places = { ...chain.places, datadir: join(chain.work, 'payloads'), genesis: join(chain.work, 'payloads.json') };
-  await writeFile(places.genesis, JSON.stringify({ ...lowercaseKeysAndDropNulls(genesis), config }));
+  await writeFile(places.genesis, JSON.stringify({ ...normalizeRules(genesis), config }));
   try {
     await initChain({ ...chain, places });
     return await withRunningClient({ ...chain, places }, 'query', async (call) => {

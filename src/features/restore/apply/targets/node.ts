@@ -81,20 +81,20 @@ function buildPreflightAndFenceOptions({ ctx, plan, prepared: { node }, options 
   assertNodeAddressMatchesPlan(plan, node);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const warnings: string[] = [];
-  const collectAndReportWarning = (message: string) => {
+  const addWarning = (message: string) => {
     warnings.push(message);
     ctx.report({ type: 'warning', message });
   };
   const reportImportPreflightWarnings = async (component: string, bytes: Uint8Array) => {
     for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? [])
-      collectAndReportWarning(message);
+      addWarning(message);
   };
   const fence = createFenceCallbacks(node, ports, (message) => ctx.report({ type: 'warning', message }));
   return {
     options: { ...options, preflight: reportImportPreflightWarnings, ...(fence && { fence }) },
     ports,
     warnings,
-    warn: collectAndReportWarning,
+    warn: addWarning,
   };
 }
 

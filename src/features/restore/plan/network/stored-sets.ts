@@ -139,7 +139,7 @@ export function addCandidateStatesFromSets(
   const accepted = new Map<string, readonly Accepted[]>();
   const acceptable = new Map<string, readonly AcceptableHazard[]>();
   const ageless = new Set<string>();
-  const toStateAndRecordHazards = (part: PartWithoutSetStates, set: SurveyedSet): State => {
+  const assessSet = (part: PartWithoutSetStates, set: SurveyedSet): State => {
     const state = toCandidateState(set, part);
     const { id } = set.candidate;
     const candidate = {
@@ -163,7 +163,7 @@ export function addCandidateStatesFromSets(
   };
   const parts = partsWithoutStates.map((part): Part => {
     const { component: _component, policy: _policy, isOwnLimit: _isOwnLimit, ...rest } = part;
-    const states = [...part.states, ...listNodeSetsNewestFirst(part).map((set) => toStateAndRecordHazards(part, set))];
+    const states = [...part.states, ...listNodeSetsNewestFirst(part).map((set) => assessSet(part, set))];
     return { ...rest, states, acceptsUnconfirmed: accept.includes('unproven') };
   });
   return { parts, accepted, acceptable, ageless };

@@ -51,7 +51,7 @@ export async function planNodeRestore(
     assertNoPartialChainOptions(chain, request);
     return planChainRestore(ctx, request, chain, vault, chainSet);
   }
-  const planned = await buildAndWriteNodePlan(
+  const planned = await createNodePlan(
     ctx,
     request,
     await chooseNodeSet(ctx, request, { vault, now, earlier: alreadyPlannedSets }),
@@ -69,7 +69,7 @@ function assertNoPartialChainOptions(node: string, { to, only, at }: RestorePlan
 }
 
 /** Builds the plan for the chosen set, compares it with the other nodes, and writes it. */
-async function buildAndWriteNodePlan(
+async function createNodePlan(
   ctx: VaultContext,
   request: RestorePlanRequest,
   chosen: NodeChoice,
