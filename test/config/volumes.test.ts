@@ -18,7 +18,10 @@ ${more}
 `,
   );
 
-test.each(['', '    quiesce: { stop: ./stop.sh, start: ./start.sh }'])('the config accepts volume snapshots with or without stopping the node: "%s"', (quiesce) => {
-  const node = parsed('canton', quiesce).nodes[0];
-  expect(node).toMatchObject({ components: { participant: { postgres: { volume: { readyWithin: 3600 } } } } });
-});
+test.each(['', '    quiesce: { stop: ./stop.sh, start: ./start.sh }'])(
+  'the config accepts volume snapshots with or without stopping the node: "%s"',
+  (quiesce) => {
+    const node = parsed('canton', quiesce).nodes[0];
+    expect(node).toMatchObject({ components: { participant: { postgres: { volume: { readyWithin: 3600 } } } } });
+  },
+);

@@ -76,18 +76,15 @@ describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (py
     ['instance', 'ledger', 'postgres', ['restore', 'done']],
     ['cluster', 'aurora', 'aurora-postgresql', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', 'postgres', ['restore', 'done']],
-  ] as const)(
-    'RDS %s %s is snapshotted and restored as a new resource',
-    async (kind, id, engine, steps) => {
-      const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
-      expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
-      const found = await createSnapshotRestorer(client).snapshot(target);
-      expect([found?.status, matchesSnapshotReferenceTags(target, found?.tags ?? {})]).toEqual(['available', true]);
-      const copy = await runRestoreSteps(target, place());
-      expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
-      expect((await runRestoreSteps(target, place())).steps).toEqual(['done']);
-    },
-  );
+  ] as const)('RDS %s %s is snapshotted and restored as a new resource', async (kind, id, engine, steps) => {
+    const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
+    expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
+    const found = await createSnapshotRestorer(client).snapshot(target);
+    expect([found?.status, matchesSnapshotReferenceTags(target, found?.tags ?? {})]).toEqual(['available', true]);
+    const copy = await runRestoreSteps(target, place());
+    expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
+    expect((await runRestoreSteps(target, place())).steps).toEqual(['done']);
+  });
 
   test.each([
     ['instance', 'ledger', ['restore', 'done']],

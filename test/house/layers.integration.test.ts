@@ -108,8 +108,11 @@ describe('lint', () => {
     expect(listProblems(file)).toEqual(expected);
   });
 
-  test.each(Object.entries(SAMPLES))('the linter reports exactly the forbidden imports in the fixture %s', (file, sample) => {
-    const expected = sample.flatMap(([, rule], index) => (rule === undefined ? [] : [{ line: index + 1, rule }]));
-    expect(listProblems(file)).toEqual(expected);
-  });
+  test.each(Object.entries(SAMPLES))(
+    'the linter reports exactly the forbidden imports in the fixture %s',
+    (file, sample) => {
+      const expected = sample.flatMap(([, rule], index) => (rule === undefined ? [] : [{ line: index + 1, rule }]));
+      expect(listProblems(file)).toEqual(expected);
+    },
+  );
 });

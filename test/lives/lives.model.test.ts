@@ -52,7 +52,10 @@ const CAUGHT_BY: Record<BugName, RegExp> = {
   'the dead man’s switch is pinged after every run': /restore succeeds/,
 };
 
-test.each(Object.entries(CAUGHT_BY))('the randomized backup simulation catches an injected bug: %s', async (bug, oracle) => {
-  const { failures } = await simulator.run(listFirstSeeds(MIN_LIVES), { bug: bug as BugName });
-  expect(failures[0]?.oracle).toMatch(oracle);
-});
+test.each(Object.entries(CAUGHT_BY))(
+  'the randomized backup simulation catches an injected bug: %s',
+  async (bug, oracle) => {
+    const { failures } = await simulator.run(listFirstSeeds(MIN_LIVES), { bug: bug as BugName });
+    expect(failures[0]?.oracle).toMatch(oracle);
+  },
+);

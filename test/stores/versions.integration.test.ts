@@ -43,15 +43,12 @@ test.each([
   ['a recent one', getVersion(10), false],
   ['an old blob', `${getVersion(100)}<IsCurrentVersion>true</IsCurrentVersion>`, false],
   ['no versions', '', false],
-])(
-  'the check for never-expiring blob versions handles an Azure container with %s',
-  async (_, version, expected) => {
-    const credentials = { accountKey: { env: 'KEY' } };
-    const getLocation = (server: string) => ({
-      azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },
-    });
-    const blob = `<Blob><Name>sets/a</Name>${version}<Properties><Content-Length>1</Content-Length></Properties></Blob>`;
-    const listing = `<EnumerationResults><Blobs>${blob}</Blobs></EnumerationResults>`;
-    expect(await hasEndlessVersions(getLocation, 'application/xml', listing)).toBe(expected);
-  },
-);
+])('the check for never-expiring blob versions handles an Azure container with %s', async (_, version, expected) => {
+  const credentials = { accountKey: { env: 'KEY' } };
+  const getLocation = (server: string) => ({
+    azure: { account: 'acme', container: 'backups', endpoint: `${server}/acme`, credentials },
+  });
+  const blob = `<Blob><Name>sets/a</Name>${version}<Properties><Content-Length>1</Content-Length></Properties></Blob>`;
+  const listing = `<EnumerationResults><Blobs>${blob}</Blobs></EnumerationResults>`;
+  expect(await hasEndlessVersions(getLocation, 'application/xml', listing)).toBe(expected);
+});

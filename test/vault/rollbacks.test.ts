@@ -61,16 +61,19 @@ describe('a ledger position that goes backwards', () => {
     [4, 2, []],
     [3, 2, [1]],
     [2, 50, [1]],
-  ])('rollback detection: Splice migration id 3, then %i at offset %i, protects backups %j', async (migration, end, kept) => {
-    const node = createNode();
-    const inMigration = (id: number, offset: number) => {
-      const { app, ledger } = at(offset);
-      return { ledger, app: { ...app, migration: id } };
-    };
-    await node.backUp(1, inMigration(3, 10));
-    await node.backUp(2, inMigration(migration, end));
-    expect(await node.listKept()).toEqual(kept);
-  });
+  ])(
+    'rollback detection: Splice migration id 3, then %i at offset %i, protects backups %j',
+    async (migration, end, kept) => {
+      const node = createNode();
+      const inMigration = (id: number, offset: number) => {
+        const { app, ledger } = at(offset);
+        return { ledger, app: { ...app, migration: id } };
+      };
+      await node.backUp(1, inMigration(3, 10));
+      await node.backUp(2, inMigration(migration, end));
+      expect(await node.listKept()).toEqual(kept);
+    },
+  );
 
   test('the last backup before a ledger rollback is kept until a person accepts the rollback', async () => {
     const { vault, backUp, listKept, expire } = createNode();

@@ -27,7 +27,10 @@ describe('the parts of a copy', () => {
     expect(splitIntoParts(512 * 1024 ** 2 + 1)).toHaveLength(2);
   });
 
-  test.each([0, -1, Number.NaN, 10_000 * 5 * GIB + 1])('a multipart copy rejects an object size of %d bytes', (size) => {
-    expect(() => splitIntoParts(size)).toThrow(RangeError);
-  });
+  test.each([0, -1, Number.NaN, 10_000 * 5 * GIB + 1])(
+    'a multipart copy rejects an object size of %d bytes',
+    (size) => {
+      expect(() => splitIntoParts(size)).toThrow(RangeError);
+    },
+  );
 });

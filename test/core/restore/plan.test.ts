@@ -115,18 +115,15 @@ describe('names of temporary databases', () => {
     ['instance', 'postgres', 61],
     ['cluster', 'aurora-postgresql', 61],
     ['cluster', 'postgres', 52],
-  ] as const)(
-    'the name of a restored RDS %s (%s) stays within the length limit',
-    (kind, engine, length) => {
-      const name = buildRestoredInstanceName(
-        { source: 's'.repeat(52), kind, engine },
-        `${set.node}-20261121t080000z`,
-        digest,
-      );
-      expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
-      expect(name).toHaveLength(length);
-    },
-  );
+  ] as const)('the name of a restored RDS %s (%s) stays within the length limit', (kind, engine, length) => {
+    const name = buildRestoredInstanceName(
+      { source: 's'.repeat(52), kind, engine },
+      `${set.node}-20261121t080000z`,
+      digest,
+    );
+    expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
+    expect(name).toHaveLength(length);
+  });
 
   test('temporary database names that fit are not shortened', () => {
     const names = buildStagingAndOldDatabaseNames('validator', { node: 'validator-1', seq: 42 }, digest);

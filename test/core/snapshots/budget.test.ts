@@ -90,11 +90,14 @@ describe('the default retention', () => {
     expect(chooseDefaultRetention([])).toBeUndefined();
   });
 
-  test.each([1, 2, 3, 5, 10, 17])('the default retention keeps %s validators below the RDS snapshot quota alarm', (count) => {
-    const nodes = Array.from({ length: count }, () => validator);
-    const keep = chooseDefaultRetention(nodes) ?? {};
-    expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
-  });
+  test.each([1, 2, 3, 5, 10, 17])(
+    'the default retention keeps %s validators below the RDS snapshot quota alarm',
+    (count) => {
+      const nodes = Array.from({ length: count }, () => validator);
+      const keep = chooseDefaultRetention(nodes) ?? {};
+      expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
+    },
+  );
 
   test('an RDS snapshot quota too small for even one backup per node is reported', () => {
     const nodes = Array.from({ length: 40 }, () => validator);

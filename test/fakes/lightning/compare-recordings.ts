@@ -54,34 +54,31 @@ export const testModelAgainstRecordings = (recordings: readonly string[]): void 
       return new DatabaseSync(file);
     };
 
-    test.each(recordings)(
-      '%s: the fake lightningd sends the same database writes as a real one',
-      async (name) => {
-        const sent: string[] = [];
-        const file = join(folder, `${name}-model.sqlite3`);
-        if (name === 'b') writeFileSync(file, readRecordedDatabase('a'));
-        const node = new ModelNode({ file, startPlugin: startAcceptingPlugin, sends: (request) => sent.push(request) });
-        const starts = readRecordedSessions(name);
-        const expected: string[] = [];
-        for (const [at, requests] of starts.entries()) {
-          const changes = requests.filter(({ method }) => method === 'db_write');
-          // A real node that was killed after the answer sends the same version again.
-          const again = starts[at + 1]?.find(({ method }) => method === 'db_write')?.params.data_version;
-          const isLost = again === changes.at(-1)?.params.data_version;
-          await node.start();
-          for (const change of changes) {
-            expected.push(change.raw);
-            const isLast = change === changes.at(-1);
-            if (isPragma(change)) await node.pragma(change.params.writes.join());
-            else await node.change(change.params.writes.slice(0, -1), isLast && isLost);
-          }
-          node.kill();
+    test.each(recordings)('%s: the fake lightningd sends the same database writes as a real one', async (name) => {
+      const sent: string[] = [];
+      const file = join(folder, `${name}-model.sqlite3`);
+      if (name === 'b') writeFileSync(file, readRecordedDatabase('a'));
+      const node = new ModelNode({ file, startPlugin: startAcceptingPlugin, sends: (request) => sent.push(request) });
+      const starts = readRecordedSessions(name);
+      const expected: string[] = [];
+      for (const [at, requests] of starts.entries()) {
+        const changes = requests.filter(({ method }) => method === 'db_write');
+        // A real node that was killed after the answer sends the same version again.
+        const again = starts[at + 1]?.find(({ method }) => method === 'db_write')?.params.data_version;
+        const isLost = again === changes.at(-1)?.params.data_version;
+        await node.start();
+        for (const change of changes) {
+          expected.push(change.raw);
+          const isLast = change === changes.at(-1);
+          if (isPragma(change)) await node.pragma(change.params.writes.join());
+          else await node.change(change.params.writes.slice(0, -1), isLast && isLost);
         }
-        expect(sent.filter((each) => each.includes('"method":"db_write"')).map(withoutId)).toEqual(
-          expected.map(withoutId),
-        );
-        expect(dumpDatabaseContents(node.database)).toEqual(dumpDatabaseContents(openRecordedDatabase(name)));
-        node.close();
-      },
-    );
+        node.kill();
+      }
+      expect(sent.filter((each) => each.includes('"method":"db_write"')).map(withoutId)).toEqual(
+        expected.map(withoutId),
+      );
+      expect(dumpDatabaseContents(node.database)).toEqual(dumpDatabaseContents(openRecordedDatabase(name)));
+      node.close();
+    });
   });

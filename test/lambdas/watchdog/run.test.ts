@@ -117,23 +117,20 @@ describe('one watchdog run', () => {
     ['Europe/Zurich', '2026-10-25T03:00:00Z'],
     ['America/New_York', '2026-03-08T08:00:00Z'],
     ['America/New_York', '2026-11-01T09:00:00Z'],
-  ])(
-    'missed-backup monitoring handles daylight saving changes (%s, backup due at %s)',
-    async (timeZone, slot) => {
-      const node = WatchedNode.parse({ ...watched('toy-1'), timeZone });
-      const input = { network, snapshots: false, ofNetwork: true, nodes: [node], keys: [] };
-      // Half an hour before the next one.
-      const now = () => new Date(Date.parse(slot) + 12_600_000);
-      const silence = async (vault: WatchedVault) => {
-        const { values, ports } = fixture(vault);
-        await run(input, { ...ports, clock: { now } });
-        return values.get('ScheduleSilence toy-1');
-      };
-      const begun = new WatchedVault();
-      await seal(begun, 'toy-1', slot);
-      expect([await silence(begun), await silence(new WatchedVault())]).toEqual([0, 12_600]);
-    },
-  );
+  ])('missed-backup monitoring handles daylight saving changes (%s, backup due at %s)', async (timeZone, slot) => {
+    const node = WatchedNode.parse({ ...watched('toy-1'), timeZone });
+    const input = { network, snapshots: false, ofNetwork: true, nodes: [node], keys: [] };
+    // Half an hour before the next one.
+    const now = () => new Date(Date.parse(slot) + 12_600_000);
+    const silence = async (vault: WatchedVault) => {
+      const { values, ports } = fixture(vault);
+      await run(input, { ...ports, clock: { now } });
+      return values.get('ScheduleSilence toy-1');
+    };
+    const begun = new WatchedVault();
+    await seal(begun, 'toy-1', slot);
+    expect([await silence(begun), await silence(new WatchedVault())]).toEqual([0, 12_600]);
+  });
 
   test('the monitoring Lambda still checks the other nodes if one cannot be read', async () => {
     const vault = new WatchedVault();

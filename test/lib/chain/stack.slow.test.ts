@@ -75,24 +75,21 @@ describe('a chain on AWS', () => {
   test.each([
     [1, false],
     [4, true],
-  ])(
-    'a chain’s EventBridge schedule is always hourly (%i backups a day, enabled: %s)',
-    (timesADay, enabled) => {
-      const { template: changed } = appOf(chain({ timesADay, enabled }));
-      changed.hasResourceProperties('AWS::Scheduler::Schedule', {
-        ScheduleExpression: 'cron(0 * * * ? *)',
-        ScheduleExpressionTimezone: 'Europe/Zurich',
-        State: 'ENABLED',
-        FlexibleTimeWindow: { Mode: 'OFF' },
-        Target: Match.objectLike({ RetryPolicy: { MaximumEventAgeInSeconds: 3600, MaximumRetryAttempts: 185 } }),
-      });
-      changed.hasResourceProperties('AWS::Lambda::Function', {
-        Environment: {
-          Variables: Match.objectLike({ TICK: JSON.stringify({ enabled, timesADay, timeZone: 'Europe/Zurich' }) }),
-        },
-      });
-    },
-  );
+  ])('a chain’s EventBridge schedule is always hourly (%i backups a day, enabled: %s)', (timesADay, enabled) => {
+    const { template: changed } = appOf(chain({ timesADay, enabled }));
+    changed.hasResourceProperties('AWS::Scheduler::Schedule', {
+      ScheduleExpression: 'cron(0 * * * ? *)',
+      ScheduleExpressionTimezone: 'Europe/Zurich',
+      State: 'ENABLED',
+      FlexibleTimeWindow: { Mode: 'OFF' },
+      Target: Match.objectLike({ RetryPolicy: { MaximumEventAgeInSeconds: 3600, MaximumRetryAttempts: 185 } }),
+    });
+    changed.hasResourceProperties('AWS::Lambda::Function', {
+      Environment: {
+        Variables: Match.objectLike({ TICK: JSON.stringify({ enabled, timesADay, timeZone: 'Europe/Zurich' }) }),
+      },
+    });
+  });
 
   test.each([0, 5, 1.5])('deploying a chain to AWS is refused with %d backups a day', (timesADay) => {
     expect(() => appOf(chain({ timesADay }))).toThrow(/timesADay/);

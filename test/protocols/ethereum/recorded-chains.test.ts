@@ -63,11 +63,14 @@ describeWithRecordings('recorded chains', () => {
     expect(ours.slice(0, theirs.length)).toEqual(theirs.slice(0, ours.length));
   });
 
-  test.each(['ibft', 'qbft'])('two validators’ exports of one %s chain differ, but have the same block hashes', (chain) => {
-    const [one, other] = [0, 1].map((node) => `private-chains/${chain}/chain-node${node}.rlp`) as [string, string];
-    expect(readFileSync(getRecordingPath(one)).equals(readFileSync(getRecordingPath(other)))).toBe(false);
-    expect(blocksOf(one).map(({ hash }) => hash)).toEqual(blocksOf(other).map(({ hash }) => hash));
-  });
+  test.each(['ibft', 'qbft'])(
+    'two validators’ exports of one %s chain differ, but have the same block hashes',
+    (chain) => {
+      const [one, other] = [0, 1].map((node) => `private-chains/${chain}/chain-node${node}.rlp`) as [string, string];
+      expect(readFileSync(getRecordingPath(one)).equals(readFileSync(getRecordingPath(other)))).toBe(false);
+      expect(blocksOf(one).map(({ hash }) => hash)).toEqual(blocksOf(other).map(({ hash }) => hash));
+    },
+  );
 
   test('block hashes match EthereumJS’s, from mainnet’s first blocks to those of Prague', () => {
     for (const [file, count] of [

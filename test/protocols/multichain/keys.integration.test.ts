@@ -361,20 +361,17 @@ describe('restoring a wallet’s keys', () => {
     expect([node.wallet.size, alone.wallet.size]).toEqual([0, 0]);
   });
 
-  test.each([42, 50])(
-    'a MultiChain key restore is refused if a peer is on a fork (height %d)',
-    async (height) => {
-      const network = makeNetwork(1);
-      const bytes = await captured(network);
-      await using node = await startNode({ chain: { ...network.chain, height: 45 }, password });
-      const branch = { ...network.chain, height, hashAt: () => 'ab'.repeat(32) };
-      await using survivor = await startNode({ chain: branch, password });
-      const peers = [{ rpc: survivor.origin, auth: { password: { env: 'PASSWORD' } } }];
-      const error = await captureRejection(putBack(node, bytes, { peers }));
-      expect(error).toMatchObject({ name: 'SurvivorForked', remedy: expect.stringMatching(/^Do not connect/) });
-      expect(node.wallet.size).toBe(0);
-    },
-  );
+  test.each([42, 50])('a MultiChain key restore is refused if a peer is on a fork (height %d)', async (height) => {
+    const network = makeNetwork(1);
+    const bytes = await captured(network);
+    await using node = await startNode({ chain: { ...network.chain, height: 45 }, password });
+    const branch = { ...network.chain, height, hashAt: () => 'ab'.repeat(32) };
+    await using survivor = await startNode({ chain: branch, password });
+    const peers = [{ rpc: survivor.origin, auth: { password: { env: 'PASSWORD' } } }];
+    const error = await captureRejection(putBack(node, bytes, { peers }));
+    expect(error).toMatchObject({ name: 'SurvivorForked', remedy: expect.stringMatching(/^Do not connect/) });
+    expect(node.wallet.size).toBe(0);
+  });
 
   test('a MultiChain key restore warns if the target node has no peers or no wallet encryption', async () => {
     const network = makeNetwork(1);

@@ -4,6 +4,7 @@ import { defineStories } from './stories.ts';
 
 const program = process.env['LEDGERHOLD_CANTON'];
 
-(program === undefined ? describe.skip : describe)('backup and restore of real Canton nodes (needs LEDGERHOLD_CANTON)', () =>
-  defineStories((server, folder) => openRealDriver(program ?? '', server, folder)),
+(program === undefined ? describe.skip : describe)(
+  'backup and restore of real Canton nodes (needs LEDGERHOLD_CANTON)',
+  () => defineStories((server, folder) => openRealDriver(program ?? '', server, folder)),
 );

@@ -31,13 +31,16 @@ test('reading an encrypted backup file records it as intact, or as damaged if tr
   expect(await readThrough((bytes) => [bytes.subarray(0, 200_000)])).toEqual(['damaged']);
 });
 
-test.each([0, 50, 200_000])('a connection reset after %d bytes does not mark a backup file as damaged', async (count) => {
-  const outcomes = await readThrough(function* (bytes) {
-    yield bytes.subarray(0, count);
-    throw new VaultUnavailable('the connection was reset', 'Run again.');
-  });
-  expect(outcomes).toEqual([]);
-});
+test.each([0, 50, 200_000])(
+  'a connection reset after %d bytes does not mark a backup file as damaged',
+  async (count) => {
+    const outcomes = await readThrough(function* (bytes) {
+      yield bytes.subarray(0, count);
+      throw new VaultUnavailable('the connection was reset', 'Run again.');
+    });
+    expect(outcomes).toEqual([]);
+  },
+);
 
 test('a backup is recorded as verified only if all its files were read', async () => {
   const vault = new MemoryVault();

@@ -95,25 +95,22 @@ describe('the RPO of a chain', () => {
   test.each([
     ['a validator', () => [at(17), at(9)], 'bank-1 stands still'],
     ['the monitor', () => [at(9), at(17)], 'the monitor stays at block 9'],
-  ])(
-    'a chain’s RPO is measured from the first unsaved block while %s is stuck',
-    async (_, nodes, text) => {
-      await network.start(nodes());
-      const served = await network.run(12, 'serve', '--once');
-      expect(served.stderr).toContain(`blocks 10 to 17 are not backed up; ${text}`);
-      expect(served.stderr).toContain('RPO_EXCEEDED raised');
-      expect((await network.run(12, 'status')).json).toMatchObject({
-        code: 'OVERDUE',
-        chains: [{ last: { head: { number: 9 } }, rpoSeconds: 12 * 3600 - 600, backlog: { newest: 17 } }],
-      });
-      expect((await network.run(12, 'verify', '--all')).json).toMatchObject({ chains: [{ findings: [] }] });
-      expect((await network.run(18, 'serve', '--once')).stderr).toContain('CONSENSUS_STALLED raised');
+  ])('a chain’s RPO is measured from the first unsaved block while %s is stuck', async (_, nodes, text) => {
+    await network.start(nodes());
+    const served = await network.run(12, 'serve', '--once');
+    expect(served.stderr).toContain(`blocks 10 to 17 are not backed up; ${text}`);
+    expect(served.stderr).toContain('RPO_EXCEEDED raised');
+    expect((await network.run(12, 'status')).json).toMatchObject({
+      code: 'OVERDUE',
+      chains: [{ last: { head: { number: 9 } }, rpoSeconds: 12 * 3600 - 600, backlog: { newest: 17 } }],
+    });
+    expect((await network.run(12, 'verify', '--all')).json).toMatchObject({ chains: [{ findings: [] }] });
+    expect((await network.run(18, 'serve', '--once')).stderr).toContain('CONSENSUS_STALLED raised');
 
-      await network.start([at(17), at(17)]);
-      expect((await network.run(19, 'serve', '--once')).stderr).toContain('RPO_EXCEEDED cleared');
-      expect((await network.run(19, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ backlog: null }] });
-    },
-  );
+    await network.start([at(17), at(17)]);
+    expect((await network.run(19, 'serve', '--once')).stderr).toContain('RPO_EXCEEDED cleared');
+    expect((await network.run(19, 'status')).json).toMatchObject({ code: 'ON_TIME', chains: [{ backlog: null }] });
+  });
 
   test.each([
     ['no node has a new block', ''],

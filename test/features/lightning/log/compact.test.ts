@@ -25,32 +25,35 @@ const withStatement = (statement: string, { version, statements }: Write): Write
   statements: [statement, ...statements],
 });
 
-test.each([0, 1, 2])('a Lightning replica keeps PRAGMA foreign_keys if log rotation fails after %i fsyncs', async (syncs) => {
-  using here = new LogFixture();
-  // As every new node begins.
-  await here.write([
-    FIRST,
-    { version: 1, statements: ['PRAGMA foreign_keys = OFF;'] },
-    addsChannel(2),
-    { version: 2, statements: ['PRAGMA foreign_keys = ON;'] },
-    withStatement('INSERT INTO htlcs (channel) VALUES (1)', addsChannel(3)),
-  ]);
-  await here.with(async (log) => {
-    const store = Reflect.get(WriteJournal.prototype, 'store');
-    let left = syncs;
-    const failing = jest.spyOn(WriteJournal.prototype, 'store').mockImplementation(function (
-      this: WriteJournal,
-      ...given
-    ) {
-      left -= 1;
-      return left < 0 ? Promise.reject(new Error('the disk fails')) : store.apply(this, given);
+test.each([0, 1, 2])(
+  'a Lightning replica keeps PRAGMA foreign_keys if log rotation fails after %i fsyncs',
+  async (syncs) => {
+    using here = new LogFixture();
+    // As every new node begins.
+    await here.write([
+      FIRST,
+      { version: 1, statements: ['PRAGMA foreign_keys = OFF;'] },
+      addsChannel(2),
+      { version: 2, statements: ['PRAGMA foreign_keys = ON;'] },
+      withStatement('INSERT INTO htlcs (channel) VALUES (1)', addsChannel(3)),
+    ]);
+    await here.with(async (log) => {
+      const store = Reflect.get(WriteJournal.prototype, 'store');
+      let left = syncs;
+      const failing = jest.spyOn(WriteJournal.prototype, 'store').mockImplementation(function (
+        this: WriteJournal,
+        ...given
+      ) {
+        left -= 1;
+        return left < 0 ? Promise.reject(new Error('the disk fails')) : store.apply(this, given);
+      });
+      await Promise.allSettled([log.rotate()]);
+      failing.mockRestore();
     });
-    await Promise.allSettled([log.rotate()]);
-    failing.mockRestore();
-  });
-  await here.write([withStatement('DELETE FROM channels WHERE id = 1', addsChannel(4))]);
-  expect(rebuilt(here, 'htlcs')).toEqual({ version: 4, rows: 0 });
-});
+    await here.write([withStatement('DELETE FROM channels WHERE id = 1', addsChannel(4))]);
+    expect(rebuilt(here, 'htlcs')).toEqual({ version: 4, rows: 0 });
+  },
+);
 
 test('writes that arrive while a Lightning replica compacts its log are applied exactly once', async () => {
   using here = new LogFixture();

@@ -142,14 +142,17 @@ describe('RLP that is written', () => {
 });
 
 describeWithRecordings('recorded chains', () => {
-  test.each(RECORDED_CHAINS)('every block of $file survives a round trip from RLP to JSON and back', async ({ file, first, last }) => {
-    const blocks: Uint8Array[] = [];
-    const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
-    cutter.push(readFileSync(getRecordingPath(file)));
-    cutter.end();
-    expect(blocks).toHaveLength(last - first + 1);
-    for (const { bytes, json, ommers } of await shownOf(blocks)) {
-      expect(Buffer.from(rebuild(json, ommers)).equals(bytes)).toBe(true);
-    }
-  });
+  test.each(RECORDED_CHAINS)(
+    'every block of $file survives a round trip from RLP to JSON and back',
+    async ({ file, first, last }) => {
+      const blocks: Uint8Array[] = [];
+      const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
+      cutter.push(readFileSync(getRecordingPath(file)));
+      cutter.end();
+      expect(blocks).toHaveLength(last - first + 1);
+      for (const { bytes, json, ommers } of await shownOf(blocks)) {
+        expect(Buffer.from(rebuild(json, ommers)).equals(bytes)).toBe(true);
+      }
+    },
+  );
 });

@@ -70,12 +70,15 @@ describe('a chain’s validator signatures', () => {
     },
   );
 
-  test.each(['qbft', 'ibft2'] as const)('%s commit signatures from another consensus round are rejected', async (protocol) => {
-    expect((await prove(protocol, [{ round: 3 }])).problems).toEqual([]);
-    expect((await prove(protocol, [{ round: 1, sealedRound: 0 }])).problems).toMatchObject([
-      { error: 'SealsWrong', block: 1, text: 'its seals are for round 0, not for the round in its header' },
-    ]);
-  });
+  test.each(['qbft', 'ibft2'] as const)(
+    '%s commit signatures from another consensus round are rejected',
+    async (protocol) => {
+      expect((await prove(protocol, [{ round: 3 }])).problems).toEqual([]);
+      expect((await prove(protocol, [{ round: 1, sealedRound: 0 }])).problems).toMatchObject([
+        { error: 'SealsWrong', block: 1, text: 'its seals are for round 0, not for the round in its header' },
+      ]);
+    },
+  );
 
   test('a Clique block is rejected if its signer is unknown or signed too recently', async () => {
     const one = { proposer: a as Member };
@@ -352,20 +355,17 @@ describe('validators that are not listed in headers', () => {
     ['Besu', { qbft: {}, transitions: { qbft: [toContract(2), toHeaders(4)] } }],
     ['Besu, by time', { qbft: {}, transitions: { qbft: [toContract(1_700_000_002), toHeaders(1_700_000_004)] } }],
     ['GoQuorum', { qbft: {}, isQuorum: true, transitions: [toContract(1), toHeaders(3)] }],
-  ])(
-    'block signers need not be listed in headers while a validator contract is active: %s',
-    async (_, config) => {
-      const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
-      expect(problems).toEqual([]);
-      expect(ranges).toMatchObject([
-        { to: 1, quorum: 3 },
-        { from: 2, to: 3, validators: null, quorum: null, most: 4, byContract: true },
-        { from: 4, quorum: 3 },
-      ]);
-      const overdue = await prove('qbft', [{}, nobody(), nobody(), nobody(), nobody()], config);
-      expect(overdue.problems).toMatchObject([{ error: 'ValidatorsUnknown' }]);
-    },
-  );
+  ])('block signers need not be listed in headers while a validator contract is active: %s', async (_, config) => {
+    const { problems, ranges } = await prove('qbft', [{}, nobody(), nobody(), {}], config);
+    expect(problems).toEqual([]);
+    expect(ranges).toMatchObject([
+      { to: 1, quorum: 3 },
+      { from: 2, to: 3, validators: null, quorum: null, most: 4, byContract: true },
+      { from: 4, quorum: 3 },
+    ]);
+    const overdue = await prove('qbft', [{}, nobody(), nobody(), nobody(), nobody()], config);
+    expect(overdue.problems).toMatchObject([{ error: 'ValidatorsUnknown' }]);
+  });
 
   test('validators are unknown if block headers list none and the genesis names no validator contract', async () => {
     expect((await prove('qbft', [{}, nobody()])).problems).toMatchObject([
