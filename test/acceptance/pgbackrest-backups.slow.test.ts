@@ -2,6 +2,7 @@ import { exec } from 'node:child_process';
 import { appendFile, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Slot } from '../../src/core/names.ts';
@@ -109,6 +110,7 @@ nodes:
     const before = await listLabels('participant');
     for (const [slot, fullEvery] of Object.entries({ full: '1 second', incremental: '7 days', next: '1 second' })) {
       await configure('participant', VIA, `backup: true, fullEvery: ${fullEvery}`);
+      await sleep(1100);
       expect(await runCli(['backup', '--slot', slot], options)).toMatchObject({
         exit: 0,
         stdout: expect.stringMatching(/finished.* \+ pgBackRest/),
@@ -241,6 +243,7 @@ nodes:
     await rm(join(cwd, 'vault'), { recursive: true });
     await succeed('backup', '--slot', 'good');
     await configure('app', VIA, 'backup: true, fullEvery: 1 second');
+    await sleep(1100);
     await succeed('backup', '--slot', 'damaged');
     await rm(join(getBackupFolder('app'), (await listLabels('app')).at(-1) ?? '', 'bundle/1'));
     await configure();

@@ -25,6 +25,7 @@ import { startConsoleProgram } from '../support/console/program.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
 import { serve } from '../support/loopback.ts';
+import { pollUntilDefined } from '../support/processes.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../scripts/demo-aws/main.ts');
 
@@ -136,7 +137,9 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     });
 
     test('the AWS demo leaves a healthy vault, which the console can open', async () => {
-      expect(await runOnVault('status', '--check')).toMatchObject({ status: 0 });
+      // Backups are due every minute, so one slow run makes the node overdue for a moment.
+      const isHealthy = async () => (await runOnVault('status', '--check')).status === 0 || undefined;
+      await pollUntilDefined(isHealthy, 'a healthy status');
       const child = start(['--console']);
       child.stdout.once('data', () => child.kill('SIGINT'));
       expect(await waitForResult(child)).toMatchObject({ status: 0, stdout: expect.stringContaining('is running') });

@@ -220,10 +220,13 @@ describe('uploading a large object to S3', () => {
   test('a large upload sends at most two parts at a time', async () => {
     let most = 0;
     let now = 0;
+    const both = Promise.withResolvers<void>();
     fake.onRequest = async ({ operation }) => {
       if (operation !== 'UploadPart') return;
       now += 1;
       most = Math.max(most, now);
+      if (now === 2) both.resolve();
+      await both.promise;
       await new Promise((resolve) => setTimeout(resolve, 20));
       now -= 1;
     };

@@ -91,7 +91,10 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
     await addToConfig(`aws: { account: '111111111111', region: eu-central-1 }\n`);
     await addToConfig(`secondVault: ${JSON.stringify({ s3: bucket })}\n`);
     const realTimeout = setTimeout;
-    const shortenPolls = (work: () => void, ms = 0) => realTimeout(work, [10_000, 15_000].includes(ms) ? ms / 50 : ms);
+    // The database driver has a timeout of the same length.
+    const isPoll = (ms: number) =>
+      [10_000, 15_000].includes(ms) && !new Error('caller').stack?.includes('node_modules/pg/');
+    const shortenPolls = (work: () => void, ms = 0) => realTimeout(work, isPoll(ms) ? ms / 50 : ms);
     jest.spyOn(globalThis, 'setTimeout').mockImplementation(shortenPolls as typeof setTimeout);
   });
   afterAll(() => resources.disposeAsync());

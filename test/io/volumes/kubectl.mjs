@@ -70,7 +70,7 @@ function snapshotOf(snapshot) {
   }
   const { looks, ...object } = read(snapshot);
   write(snapshot, { ...object, looks: looks + 1 });
-  if (looks === 0) return object;
+  if (looks === 0 && !isSet('slow')) return object;
   const isLate = isSet('slow') || isSet(`stuck-${object.spec.source.persistentVolumeClaimName}`);
   const error = isLate ? { error: { message: 'the driver has no room' } } : {};
   const cut = isSet('slow') ? {} : { creationTime: object.metadata.creationTimestamp };

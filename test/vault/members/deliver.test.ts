@@ -5,6 +5,7 @@ import { readMember, readMembers, updateMember } from '../../../src/vault/member
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -131,11 +132,14 @@ describe('delivery to members', () => {
     for (let n = 0; n < 10; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b', 'bank-c');
     storeOf('bank-b').fault = fault;
-    const patience = AbortSignal.timeout(1500);
-    const ends = run({}, patience).catch((error: unknown) => error);
+    const stop = new AbortController();
+    const ends = run({}, stop.signal).catch((error: unknown) => error);
     if (fault === 'away')
       expect(await ends).toMatchObject({ 'bank-b': { outcome: 'failed', fault: { name: 'MemberUnavailable' } } });
-    else await ends;
+    const isComplete = (id: string) => held(id).length === shared().length;
+    await pollUntilDefined(async () => ['bank-a', 'bank-c'].every(isComplete) || undefined, 'the other uploads');
+    stop.abort();
+    await ends;
     expect(held('bank-a')).toEqual(shared());
     expect(held('bank-c')).toEqual(shared());
     storeOf('bank-b').fault = undefined;

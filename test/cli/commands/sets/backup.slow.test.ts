@@ -55,14 +55,17 @@ describeHere('backup of a running validator', () => {
     const run = fixture.start(['backup', '--config', await fixture.config(`${slot}.yaml`, yaml), '--slot', slot]);
     const result = waitForResult(run);
     const lease = join(fixture.folder, 'vault/leases/validator-1', slot);
-    await pollUntilDefined(async () => existsSync(lease) || undefined, `a lease of ${slot}`);
+    const findLease = async () => (await readdir(lease).catch(() => [])).find((name) => /^\d+\.json$/.test(name));
+    await pollUntilDefined(findLease, `a lease of ${slot}`);
     return { run, result };
   };
 
   test('two overlapping runs for one scheduled time make one backup', async () => {
     const before = await setsNow();
-    const { result } = await claimed('twice', '200 kB/s');
-    expect(await cli(['backup', '--slot', 'twice'])).toMatchObject({ status: 4, json: { code: 'SLOT_RUNNING' } });
+    const { run, result } = await claimed('twice', '200 kB/s');
+    run.kill('SIGSTOP');
+    const second = await cli(['backup', '--slot', 'twice']).finally(() => run.kill('SIGCONT'));
+    expect(second).toMatchObject({ status: 4, json: { code: 'SLOT_RUNNING' } });
     expect(await result).toMatchObject({ status: 0, json: { code: 'SEALED' } });
     expect(await setsNow()).toBe(before + 1);
   });
