@@ -14,6 +14,8 @@ export const NoRoomForTest = defineError('NoRoomForTest', 'external', (message: 
 
 const PREFIX = 'ledgerhold-test-';
 const HOLDER_FILE = 'holder';
+/** Has the URL of the vault whose backup is tested. */
+const VAULT_FILE = 'vault-url';
 let ownHolder: string | undefined;
 
 /** A test is stopped when less is free, because the disk may be that of the vault or of the node. */
@@ -30,9 +32,10 @@ const MAX_SILENCE_MS = 10 * 60_000;
 export async function withTestFolder<T>(
   {
     parent,
+    vaultUrl,
     neededBytes,
     signal,
-  }: { readonly parent: string; readonly neededBytes: number; readonly signal: AbortSignal },
+  }: { readonly parent: string; readonly vaultUrl: string; readonly neededBytes: number; readonly signal: AbortSignal },
   work: (folder: string, signal: AbortSignal) => Promise<T>,
   readFree: (path: string) => Promise<number> = readFreeBytes,
 ): Promise<T> {
@@ -58,6 +61,7 @@ export async function withTestFolder<T>(
   };
   try {
     await assertFree(neededBytes + MIN_FREE_BYTES);
+    await writeFile(join(folder, VAULT_FILE), vaultUrl).catch(refuse);
     await writeFile(join(folder, HOLDER_FILE), (ownHolder ??= createLeaseHolderId())).catch(refuse);
     // Under root, the server runs as another user. Its own folder in here is private.
     if (process.getuid?.() === 0) await chmod(folder, 0o711);
@@ -79,8 +83,12 @@ export async function removeAbandonedTestFolders(parent: string): Promise<string
   return abandoned.filter((_, at) => results[at]?.status === 'fulfilled');
 }
 
-export const isOtherProcessTesting = async (parent: string): Promise<boolean> =>
-  (await listOtherTests(parent)).some(({ isRunning }) => isRunning);
+/** Ignores the tests of other vaults: on the same schedule, they would keep this one from ever being tested. */
+export async function isOtherProcessTesting(parent: string, vaultUrl: string): Promise<boolean> {
+  const running = (await listOtherTests(parent)).filter(({ isRunning }) => isRunning);
+  const urls = running.map(({ folder }) => readFile(join(folder, VAULT_FILE), 'utf8').catch(() => undefined));
+  return (await Promise.all(urls)).includes(vaultUrl);
+}
 
 async function listOtherTests(parent: string): Promise<{ folder: string; isRunning: boolean }[]> {
   const tests = [];

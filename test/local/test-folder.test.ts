@@ -12,9 +12,11 @@ beforeEach(async () => {
 afterEach(() => rm(parent, { recursive: true }));
 const signal = AbortSignal.any([]);
 
+const vaultUrl = 'file:///vault';
+
 test('a restore test that does not fit on the disk is not started', async () => {
   const started = withTestFolder(
-    { parent, neededBytes: 5e9, signal },
+    { parent, vaultUrl, neededBytes: 5e9, signal },
     async () => 'ran',
     async () => 1e9,
   );
@@ -33,7 +35,9 @@ test('a restore test is stopped before it fills the disk, and leaves nothing', a
     await once(stop, 'abort');
     throw new Error('the server is gone');
   };
-  await expect(withTestFolder({ parent, neededBytes: 0, signal }, fill, async () => free)).rejects.toMatchObject({
+  await expect(
+    withTestFolder({ parent, vaultUrl, neededBytes: 0, signal }, fill, async () => free),
+  ).rejects.toMatchObject({
     name: 'NoRoomForTest',
   });
   expect(await readdir(parent)).toEqual([]);
@@ -44,14 +48,29 @@ test('cleanup deletes restore test folders from before a reboot, but not those i
   await mkdir(old);
   await writeFile(join(old, 'holder'), `${hostname()}/another-boot/pid/1/1/nonce`);
   const sweep = () => removeAbandonedTestFolders(parent);
-  expect(await withTestFolder({ parent, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
+  expect(await withTestFolder({ parent, vaultUrl, neededBytes: 0, signal }, sweep, async () => 1e9)).toEqual([old]);
 });
 
 test('another container’s restore test folder is deleted only once its heartbeat is stale', async () => {
   const other = join(parent, 'ledgerhold-test-other');
   await mkdir(other);
+  await writeFile(join(other, 'vault-url'), vaultUrl);
   await writeFile(join(other, 'holder'), 'another-host/boot/pid/1/1/nonce');
-  expect([await isOtherProcessTesting(parent), await removeAbandonedTestFolders(parent)]).toEqual([true, []]);
+  expect([await isOtherProcessTesting(parent, vaultUrl), await removeAbandonedTestFolders(parent)]).toEqual([true, []]);
   await utimes(join(other, 'holder'), 0, 0);
-  expect([await isOtherProcessTesting(parent), await removeAbandonedTestFolders(parent)]).toEqual([false, [other]]);
+  expect([await isOtherProcessTesting(parent, vaultUrl), await removeAbandonedTestFolders(parent)]).toEqual([
+    false,
+    [other],
+  ]);
+});
+
+test('a restore test in another process postpones only tests of the same vault', async () => {
+  const ask = async (folder: string) => {
+    await writeFile(join(folder, 'holder'), 'another-host/boot/pid/1/1/nonce');
+    return Promise.all([vaultUrl, 'file:///other'].map((url) => isOtherProcessTesting(parent, url)));
+  };
+  expect(await withTestFolder({ parent, vaultUrl, neededBytes: 0, signal }, ask, async () => 1e9)).toEqual([
+    true,
+    false,
+  ]);
 });

@@ -43,7 +43,7 @@ export function createRestoreTests(ctx: ServeContext, recordFailure?: FailureRec
       const testSeconds = getRestoreTestSeconds(config, node);
       if (testSeconds === undefined || waiting.has(node.name)) return undefined;
       // Cron may start the next `serve --once` while a long test runs.
-      if (await isOtherProcessTesting(getTestParentFolder(ctx))) return undefined;
+      if (await isOtherProcessTesting(getTestParentFolder(ctx), vault.url)) return undefined;
       const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
       const evidence = await readEvidence({ vault, network: config.network, trust }, node.name, clock.now());
       return isRestoreTestDue(evidence, testSeconds, getIntervalSeconds(node), clock.now())

@@ -78,6 +78,7 @@ export async function testRestore(
   try {
     const space = {
       parent: getTestParentFolder(ctx),
+      vaultUrl: (await ctx.openVault()).url,
       neededBytes: await estimateBytes(ctx, node, seq),
       signal: ctx.signal,
     };
