@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
@@ -7,7 +8,11 @@ import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
 import { type PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
 import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 
-const PLUGIN_LINE = `important-plugin=${join(PACKAGE_ROOT, 'dist/ledgerhold-lightning-plugin.js')}`;
+/** The Linux archive has a launcher that uses its own Node.js. */
+const PLUGIN_PATH = existsSync(join(PACKAGE_ROOT, 'node/bin/node'))
+  ? '../../bin/ledgerhold-lightning-plugin'
+  : 'dist/ledgerhold-lightning-plugin.js';
+const PLUGIN_LINE = `important-plugin=${join(PACKAGE_ROOT, PLUGIN_PATH)}`;
 
 /** The default PATH of a systemd service. The plugin runs with the first `node` in it. */
 const SERVICE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
