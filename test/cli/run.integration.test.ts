@@ -81,6 +81,11 @@ describe('the command line', () => {
     expect(before.json()).toMatchObject({ ok: true, code: 'NO_SETS', sets: [] });
     expect(after.stdout).toBe(before.stdout);
   });
+
+  test('`list` with a mistyped node does not call the vault empty', async () => {
+    const { stdout } = await runCli(['list', '--vault', './none', '--node', 'typo'], { cwd });
+    expect(stdout).toContain('No backups of typo in');
+  });
 });
 
 describe('init', () => {

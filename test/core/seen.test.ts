@@ -79,7 +79,7 @@ describe('the state that a verification saves', () => {
     expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
-  test('verify’s checkpoint lists only a chain’s newest manifests, without gaps', () => {
+  test('between runs, verify remembers only a chain’s latest consecutive backups', () => {
     const much = seen(trail(seals(1000)));
     expect(much.chains[0]?.seals).toEqual(seals(1000, { from: 1001 - SEALS_REMEMBERED }));
     const [chain] = much.chains;

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import * as z from 'zod';
@@ -17,4 +18,9 @@ test('every --json result has a valid JSON Schema, and real error output conform
 test('TypeScript types generated for --json output keep optional and nullable fields', () => {
   const schema = z.object({ a: z.enum(['x', 'y']).optional(), b: z.array(z.int().nullable()) });
   expect(toTypeScript(toResultSchema(schema))).toContain('"a"?: ("x" | "y");\n  "b": (number | null)[];');
+});
+
+test('every result type that the manual names exists', async () => {
+  const named = readFileSync(new URL('../../docs/results.md', import.meta.url), 'utf8').match(/\w+Result\b/g);
+  expect([...(await findResultSchemas()).keys()]).toEqual(expect.arrayContaining(named ?? ['none']));
 });

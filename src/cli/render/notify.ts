@@ -4,7 +4,11 @@ import { formatTable } from '../../features/shared/format.ts';
 export const formatNotifyTest = (tests: readonly ReceiverTest[]): string[] =>
   formatTable(
     tests.flatMap(({ status, receiver, reason, error }) => [
-      [status, receiver, error?.message ?? reason ?? 'accepted the alarm TEST and its end; check that both arrived'],
+      [
+        status,
+        receiver,
+        error?.message ?? reason ?? 'accepted a test alarm and its all-clear; check that both arrived',
+      ],
       ...(error === undefined ? [] : [['', '', `→ ${error.remedy}`]]),
     ]),
   );

@@ -100,7 +100,7 @@ function formatIntactBackups(sets: readonly SetReport[]): string[] {
     const intact = own.findLast(({ status, expired }) => status === 'proven' && !expired);
     return intact === undefined
       ? `Take a new backup of ${node}. \`ledgerhold status\` shows whether an older one can be restored.`
-      : `${intact.set} is intact. For the others, see docs/runbooks/set-damaged.md.`;
+      : `${intact.set} is intact. For the backups that failed, see docs/runbooks/set-damaged.md.`;
   });
 }
 

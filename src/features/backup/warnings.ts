@@ -41,7 +41,7 @@ export async function listNodeConfigRisks(
   const secondElsewhere = secondVault !== undefined && !(await isVaultOnThisMachine(secondVault));
   const sharesHost = isLocalNode(prepared, isLocalHost) && (await isVaultOnThisMachine(vault)) && !secondElsewhere;
   const at = vault.folder ?? 'the vault';
-  const sameHost = `${at} is on the node’s own host: both can be lost together. Move it, or give a secondVault.`;
+  const sameHost = `${at} is on the node’s own host: both can be lost together. Move it, or add a secondVault to the config.`;
   return [
     ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
     ...getTopologyWarnings(prepared.components, prepared.protocol),

@@ -35,7 +35,7 @@ export async function buildReport(ctx: VaultContext, request: ReportRequest = {}
   const period = resolvePeriod(request, now, loaded?.config.timeZone ?? 'UTC');
   const vault = await ctx.openVault();
   const second = loaded?.config.secondVault && (await openVault(loaded.config.secondVault, loaded));
-  ctx.report({ type: 'progress', message: `verifying the documents in ${vault.url}` });
+  ctx.report({ type: 'progress', message: `verifying the signed backup records in ${vault.url}` });
   return buildVaultReport({
     vault,
     // A vault is not its own second copy.

@@ -71,7 +71,10 @@ export async function catchUpVault(ctx: Context, request: CatchUpRequest): Promi
   const outcomes: Outcome[] = [];
   for await (const copy of openCopies(ctx, vault, request.from)) outcomes.push(await tryTakeCopy(job, target, copy));
   if (outcomes.length === 0)
-    throw new UsageError(`${vault.url} has no second vault and no members`, 'Name a copy with --from.');
+    throw new UsageError(
+      `${vault.url} has no copy to catch up from`,
+      'Name a second vault or a member’s copy with --from.',
+    );
   // A later copy may have brought what a damaged one could not.
   for (const [index, { copy, error }] of outcomes.entries()) {
     const isOvertaken = !dryRun && outcomes.slice(index + 1).some(({ result }) => result.state === 'newer');

@@ -81,7 +81,10 @@ async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never
   for (const { name, schedule, readSchedule } of nodes) {
     if (readSchedule !== undefined) {
       const { enabled } = await readSchedule(now);
-      logProgress(ctx, `${name}: ${enabled ? 'enabled' : 'not enabled'} (\`ledgerhold nodes\`)`);
+      logProgress(
+        ctx,
+        `${name}: scheduled backups are ${enabled ? 'enabled' : 'not enabled'} (see \`ledgerhold nodes\`)`,
+      );
     }
     logProgress(ctx, `${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);
   }

@@ -86,14 +86,14 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
     .map(({ node }) => node);
   return selectApplicableLimits(
     [older > 0, 'SETS', `${formatCount(older, 'other backup')}, except the manifests: \`--all\` verifies them`],
-    [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a backup verifies them'],
+    [!isWhole, 'HISTORIES', 'chain backups and deliveries to members: run `verify` without naming a backup'],
     [!isRead, 'BYTES', 'the contents of backups and chain files: `verify` without `--quick` reads them'],
     [files > 0, 'CHAIN_FILES', `${formatCount(files, 'chain file')}: \`--all\` reads them`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],
     [
       isRead && chainFiles && unsealed.length > 0,
       'SEALS',
-      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` verifies it`,
+      `the validators’ signatures on the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique, add \`--genesis FILE\``,
     ],
     [isRead && records > 0, 'RECORDS', `${formatCount(records, 'file')} under ledgers/: \`--all\` reads them`],
     [hasLightning, 'LIGHTNING', 'the entries under lightning/: `lightning ship` checks them'],

@@ -295,7 +295,7 @@ describe('with resources that are known only later', () => {
     Annotations.fromStack(second).hasWarning('*', Match.stringLikeRegexp('second account notifies nobody'));
   });
 
-  test('synthesis names a setting that the deployment does not use', () => {
+  test('cdk synth warns of a setting that the deployment does not use', () => {
     Annotations.fromStack(stack).hasWarning('*', Match.stringLikeRegexp('does not use notify.slack;'));
   });
 });

@@ -158,7 +158,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
       else await runSql('sequencer', 'postgres', text);
       if (text.includes('CREATE ROLE')) await setPassword('sequencer');
     }
-    expect(output).toMatch(/^No component is ahead/);
+    expect(output).toMatch(/^No fork found/);
     for (const text of [runbook, output]) expect(text).toContain(`if they have a later event: ${OUTSIDER}.`);
     await runAndExpectNoForks();
     await runOk('ledgerhold restore check night/network.json');

@@ -24,7 +24,7 @@ afterEach(async () => {
   await s3.stop();
 });
 
-test('a bucket that diverged from the off-site vault is resynced only if it allows deletions', async () => {
+test('resyncing a diverged S3 vault from its off-site copy needs permission to delete', async () => {
   const keys = generateKeys();
   const at = (prefix: string) => ({ client, bucket: 'bucket', account: OWNER, prefix });
   const vault = createS3Vault(at('first'));

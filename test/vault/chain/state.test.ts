@@ -116,7 +116,7 @@ test.each<[string, (vault: CountingVault) => unknown, new (...args: never[]) => 
     },
     HistoryDamaged,
   ],
-])('caching a chain backup’s state does not hide damage: %s', async (_, spoil, error) => {
+])('cached metadata does not hide damage to a chain’s backups: %s', async (_, spoil, error) => {
   const vault = small.copy();
   await spoil(vault);
   await expect(readChainState(vault, node)).rejects.toThrow(error);

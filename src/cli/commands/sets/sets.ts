@@ -32,6 +32,6 @@ async function runListSets(cli: CliContext, options: Options): Promise<CommandRe
     code: list.status,
     data: toSetListJson(list),
     schema: SetListJson,
-    text: formatSetList(list, cli.clock.now()),
+    text: formatSetList(list, cli.clock.now(), options.node),
   };
 }

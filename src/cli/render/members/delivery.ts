@@ -18,6 +18,8 @@ export function formatDelivery(result: DeliverResult): string[] {
   if (result.status === 'STARTED')
     return [...started, 'The deliveries have started: `ledgerhold members list` shows their progress.'];
   const { results, unreadable, damages } = result;
+  if (results.length + unreadable.length + damages.length + started.length === 0)
+    return ['No member receives deliveries. See `ledgerhold members list`.'];
   const sent = results.reduce((sum, { objects }) => sum + objects, 0);
   return [
     `Delivered ${formatCount(sent, 'file')}, counting manifests and signatures.`,

@@ -107,7 +107,11 @@ const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
 
 function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
   const isPaused = !member.environmentBackupTarget && !['left', 'invited'].includes(member.state);
-  const target = isDisabled ? ', disabled in the configuration' : isPaused ? ', paused' : '';
+  const target = isDisabled
+    ? ', disabled in the configuration'
+    : isPaused
+      ? ', paused (`resume` starts its deliveries)'
+      : '';
   return `${member.member}  ${STATE_LABELS[member.state]}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 

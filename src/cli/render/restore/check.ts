@@ -10,10 +10,12 @@ import { formatBulletSectionIfAny } from './steps.ts';
 
 export function formatRestoreCheck({ status, comparison, failover }: RestoreCheckResult): string[] {
   const { forks, open, compared, outside, waits } = comparison;
+  const isWaiting = waits.some(({ progress }) => progress.some(({ isOver }) => !isOver));
   const verdicts = {
     forked: 'The network would fork. Do not start it.',
     'not-compared': 'Not everything could be compared. Do not start it yet.',
-    fits: `No component is ahead of what it reads from (${compared} compared).`,
+    // Runbooks that were printed earlier tell the reader to expect the last sentence.
+    fits: `No fork found.${isWaiting ? ' Do not submit commands yet.' : ''} No component is ahead of what it reads from (${compared} compared).`,
   };
   return [
     verdicts[status],

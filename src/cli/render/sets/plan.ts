@@ -30,7 +30,7 @@ export function formatBackupPlan(plan: BackupPlan): string[] {
       `  ${remedy}`,
     ]),
     '',
-    `Nothing was called or changed. ${hasFailingNode(plan) ? 'Correct the config first.' : `${starter} starts this run.`}`,
+    `This is a preview: nothing was changed. ${hasFailingNode(plan) ? 'Correct the config first.' : `${starter} starts this run.`}`,
   ];
 }
 

@@ -9,8 +9,10 @@ import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../.
 
 const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE'];
 
-export function formatSetList(list: SetList, now: Date): string[] {
+export function formatSetList(list: SetList, now: Date, node?: string): string[] {
   const { vault, sets } = list;
+  if (sets.length === 0 && node !== undefined && !list.chains.includes(node))
+    return [`No backups of ${node} in ${vault}. Leave out --node to see those of all nodes.`];
   if (sets.length === 0) return [formatNoSets(list)];
   const rows = [HEADER, ...sets.map((set) => buildSetTableRow(set, now))];
   return [

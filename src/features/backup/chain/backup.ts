@@ -81,7 +81,8 @@ export function createChainProgressCallbacks({
 }
 
 function describeChainStep(step: ChainProgress): string {
-  if (step.kind === 'unreachable') return `${step.message}; retrying for up to 4 minutes in all`;
+  if (step.kind === 'unreachable')
+    return `${step.message}; retrying for up to 4 minutes in all. Check the node and its URL in the config.`;
   if (step.kind === 'stored') {
     const action = step.adopted ? 'verified again, from an earlier attempt' : 'verified and stored';
     return `${step.file}: ${formatCount(step.blocks, 'block')} ${action}, ${formatBytes(step.size)}`;

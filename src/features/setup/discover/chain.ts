@@ -96,7 +96,7 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
     given ?? (existsSync(ctx.resolvePath(GENESIS)) ? GENESIS : await ctx.ask?.('Path of the chain’s genesis file: '));
   if (file === undefined || file === '') {
     const message =
-      'Without the genesis file, the chain cannot be restored or tested. Add `restore: { genesis: FILE }` to the config’s node.';
+      'A restore needs the chain’s genesis file, and so do restore tests. Add `restore: { genesis: FILE }` to the config’s node.';
     ctx.report({ type: 'warning', message });
     return undefined;
   }

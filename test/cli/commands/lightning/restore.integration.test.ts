@@ -151,7 +151,7 @@ describe('lightning restore', () => {
   });
 
   test.each([[[]], [[NEWEST + 9]]])(
-    'lightning restore refuses a write queue that belongs to another node (versions %j)',
+    'lightning restore refuses another node’s buffered database writes (numbered %j)',
     async (versions) => {
       await old.allowSpool();
       await setUp('new');

@@ -77,7 +77,7 @@ describe('a vault that the node writes to synchronously', () => {
     expect(await statesAt(third, 'again')).toEqual(states(2, 6));
   });
 
-  test('a Lightning node that replicates straight to a vault may not buffer writes locally', async () => {
+  test('offline buffering of Lightning writes is refused without a replica server', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
       name: 'WriteRefused',

@@ -186,7 +186,7 @@ describe('splice data-snapshot', () => {
     '2026-02-30T00:00:00Z',
     '2027-01-01T00:00:00Z',
     '',
-  ])('data-snapshot rejects the timestamp %j before contacting the validator', async (at) => {
+  ])('exporting a Splice validator’s state as of %j is refused before any request', async (at) => {
     await using validator = await startSpliceValidator();
     expect(await captureRejection(verb.run(nodeAt(validator), fixture.ports({ at })))).toMatchObject({
       name: 'TimeRefused',

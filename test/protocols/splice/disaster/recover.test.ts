@@ -276,10 +276,13 @@ describe('splice recover', () => {
     ['a name that Canton refuses', { newId: 'a b' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['a hint with a path', { partyHint: '../x' }, buildIdentitiesDump('alice'), 'NameRefused'],
     ['identities without a key', {}, { ...buildIdentitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
-  ])('splice recover reserves no participant id and writes nothing, given %s', async (_, options, dump, name) => {
-    const error = await captureRejection(recover.run(nodeWith(), fixture.ports(options, holding(dump))));
-    expect(error).toMatchObject({ name });
-    expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);
-    expect([...fixture.vault.objects.keys()]).toEqual([]);
-  });
+  ])(
+    'recovering a Splice validator from its keys fails and writes nothing, given %s',
+    async (_, options, dump, name) => {
+      const error = await captureRejection(recover.run(nodeWith(), fixture.ports(options, holding(dump))));
+      expect(error).toMatchObject({ name });
+      expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);
+      expect([...fixture.vault.objects.keys()]).toEqual([]);
+    },
+  );
 });

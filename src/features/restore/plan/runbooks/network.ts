@@ -57,7 +57,7 @@ export function formatNetworkRunbook(plan: NetworkPlan): string[] {
     ]),
     ...formatSection('3. Compare all positions', [
       ...formatCodeBlock(check),
-      'Expect: `No component is ahead of what it reads from`. If not, start nothing: it says what is wrong.',
+      'Expect: `No fork found`. If not, start nothing: it says what is wrong.',
     ]),
     ...formatSection('4. Start, in this order', [
       ...formatBullets(describeStepsForOutsideMembers(plan)),
