@@ -19,7 +19,7 @@ function formatSafeToRevokeSteps(
   return [
     `SAFE_TO_REVOKE: ${set} has ${newKeyFingerprint === undefined ? `every key of ${value.node}` : `the new key ${newKeyFingerprint}`}`,
     ...formatTable([
-      ['  signed', value.sealedAt],
+      ['  backed up', value.sealedAt],
       ['  manifest', sha256],
       ...verifiedIn.map((url) => ['  verified in', url]),
     ]),

@@ -18,7 +18,10 @@ export function formatChainBackup(backup: ChainBackup, duration: string): string
   const { manifest, files, left } = backup;
   const { head, orphaned } = manifest.value;
   const agreed = files[0]?.evidence.answers.filter(({ outcome }) => outcome === 'agrees');
-  const agreement = agreed === undefined ? '' : `, agreed by ${agreed.map(({ validator }) => validator).join(', ')}`;
+  const agreement =
+    agreed === undefined
+      ? ''
+      : `; the last one’s hash was confirmed by ${agreed.map(({ validator }) => validator).join(', ')}`;
   const replaced = formatCount(orphaned.length, 'older file has', 'older files have');
   return [
     formatBackupHeading(backup, formatExportedFiles(backup, duration)),

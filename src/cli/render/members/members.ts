@@ -97,7 +97,7 @@ function formatMemberDestinationAndChecks(
 }
 
 const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
-  invited: 'not ready: its destination has not passed a check',
+  invited: 'not ready: its destination must first pass a test upload',
   checked: 'ready',
   active: 'active',
   degraded: 'active, but deliveries fail',

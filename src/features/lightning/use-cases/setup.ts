@@ -94,7 +94,12 @@ function listSetupSteps(
       `ledgerhold lightning replica --node ${quoteShellArg(newSettings.node)}=${computePublicKeyPin(newSettings.key)}`,
     ],
     ...(newSettings.replica === undefined
-      ? [['Here, name it:', `ledgerhold lightning setup --replica HOST:PORT=PIN${argv}`]]
+      ? [
+          [
+            'On this machine, give the address and pin that the replica printed:',
+            `ledgerhold lightning setup --replica HOST:PORT=PIN${argv}`,
+          ],
+        ]
       : []),
     [`Add this line to ${configFile}:`, PLUGIN_LINE],
     ['If the node has a database already: stop it, and send that once:', `ledgerhold lightning snapshot${argv}`],
