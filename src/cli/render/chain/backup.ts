@@ -19,9 +19,7 @@ export function formatChainBackup(backup: ChainBackup, duration: string): string
   const { head, orphaned } = manifest.value;
   const agreed = files[0]?.evidence.answers.filter(({ outcome }) => outcome === 'agrees');
   const agreement =
-    agreed === undefined
-      ? ''
-      : `; the last one’s hash was confirmed by ${agreed.map(({ validator }) => validator).join(', ')}`;
+    agreed === undefined ? '' : `, cross-checked with ${agreed.map(({ validator }) => validator).join(', ')}`;
   const replaced = formatCount(orphaned.length, 'older file has', 'older files have');
   return [
     formatBackupHeading(backup, formatExportedFiles(backup, duration)),

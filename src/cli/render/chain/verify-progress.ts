@@ -35,6 +35,9 @@ async function trackAsOneTask(cli: CliContext, count: number): ReturnType<TrackF
       update();
     },
     onFailed: update,
-    close: () => view.close(),
+    close: () => {
+      view.end(name, `${done} verified`);
+      return view.close();
+    },
   };
 }
