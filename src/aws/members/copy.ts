@@ -1,9 +1,8 @@
 import { CreateMultipartUploadCommand, HeadObjectCommand, UploadPartCopyCommand } from '@aws-sdk/client-s3';
-import pLimit from 'p-limit';
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
-import { awaitAllOrAbort } from '../await-all.ts';
+import { mapAbortable } from '../../io/async/map-concurrent.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
 import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { type PartRange, splitIntoParts } from '../s3/part-sizes.ts';
@@ -93,13 +92,12 @@ async function copyViaMultipartUpload(
   const begin = new CreateMultipartUploadCommand({ ...getNewMemberObjectParams(target, item.key), ...checksumParams });
   const timeout = target.copyWithin === undefined ? undefined : AbortSignal.timeout(target.copyWithin);
   return withMultipartUpload(target, begin, signal, async (upload) => {
-    const failed = new AbortController();
-    const stopSignal = AbortSignal.any([signal, failed.signal, ...(timeout === undefined ? [] : [timeout])]);
-    const limit = pLimit(PART_CONCURRENCY);
-    const parts = splitIntoParts(source.size).map((part) =>
-      limit(() => copyPart(target, source, { upload, part }, stopSignal)),
+    const copied = await mapAbortable(
+      splitIntoParts(source.size),
+      (part, _, stop) => copyPart(target, source, { upload, part }, stop),
+      PART_CONCURRENCY,
+      { signal: timeout === undefined ? signal : AbortSignal.any([signal, timeout]) },
     );
-    const copied = await awaitAllOrAbort(parts, failed);
     signal.throwIfAborted();
     return completeUploadIfKeyAbsent(target, upload, copied);
   }).catch((error: unknown) => {

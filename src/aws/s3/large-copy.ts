@@ -1,10 +1,9 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { CompleteMultipartUploadCommand, HeadObjectCommand, UploadPartCopyCommand } from '@aws-sdk/client-s3';
-import pLimit from 'p-limit';
 import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
+import { mapAbortable } from '../../io/async/map-concurrent.ts';
 import type { LargeCopy } from '../../vault/copies/copy-object.ts';
-import { awaitAllOrAbort } from '../await-all.ts';
 import {
   type CopySource,
   createS3BucketContext,
@@ -109,13 +108,17 @@ async function copyIfDigestMatches(
   const upload = earlier?.upload ?? (await beginUploadIfKeyAbsent(target, source.key, writeId, signal));
   let isUploadKept = storedCrc32 !== undefined;
   try {
-    const limit = pLimit(PART_CONCURRENCY);
-    const copying = splitIntoParts(source.size, partBytes).map((part) =>
-      limit(async () => earlier?.parts.get(part.number) ?? copyPart(source, target, upload, part, signal)),
+    const copying = mapAbortable(
+      splitIntoParts(source.size, partBytes),
+      async (part, _, stop) => earlier?.parts.get(part.number) ?? copyPart(source, target, upload, part, stop),
+      PART_CONCURRENCY,
+      { signal },
     );
     const reading: Promise<Digests> =
       storedCrc32 === undefined ? computeDigests(source, signal) : Promise.resolve({ crc32: storedCrc32 });
-    const [digests, ...Parts] = await awaitAllOrAbort([reading, ...copying], failed);
+    await Promise.all([reading, copying].map((task) => task.catch((error: unknown) => failed.abort(error))));
+    failed.signal.throwIfAborted();
+    const [digests, Parts] = await Promise.all([reading, copying]);
     // If these parts do not make the object, no later call can use them either.
     isUploadKept = false;
     if (sha256 !== undefined && (digests.sha256 ?? sha256) !== sha256) return false;
@@ -131,7 +134,6 @@ async function copyIfDigestMatches(
 }
 
 async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, part: PartRange, signal: AbortSignal) {
-  signal.throwIfAborted();
   const request = { ...upload, PartNumber: part.number, ...getCopySourceParams(source, part) };
   const sent = target.client.send(new UploadPartCopyCommand(request), { abortSignal: signal });
   const response = sent.catch((error) => {

@@ -17,3 +17,34 @@ export async function mapConcurrent<T, R>(
     limit.clearQueue();
   }
 }
+
+interface AbortOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Makes the reason with which the other jobs are aborted. Default: the error itself. */
+  readonly toReason?: (error: unknown) => unknown;
+}
+
+/** Like `mapConcurrent`, but a failure also aborts the running jobs. Rejects with that failure once they have ended. */
+export async function mapAbortable<T, R>(
+  items: readonly T[],
+  work: (item: T, index: number, signal: AbortSignal) => Promise<R>,
+  concurrency: number,
+  { signal, toReason = (error) => error }: AbortOptions = {},
+): Promise<R[]> {
+  const failed = new AbortController();
+  const stop = signal === undefined ? failed.signal : AbortSignal.any([signal, failed.signal]);
+  const failures: unknown[] = [];
+  const results: R[] = [];
+  const run = async ([index, item]: [number, T]) => {
+    try {
+      stop.throwIfAborted();
+      results[index] = await work(item, index, stop);
+    } catch (error) {
+      failures.push(error);
+      failed.abort(toReason(error));
+    }
+  };
+  await mapConcurrent(items.entries(), run, concurrency);
+  if (failures.length > 0) throw failures[0];
+  return results;
+}

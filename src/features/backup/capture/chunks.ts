@@ -3,7 +3,7 @@ import type { Sha256 } from '../../../core/names.ts';
 import { CHUNK_LIST_SUFFIX, ChunkList, type ChunkSizes } from '../../../core/sets/chunks.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { mapAbortable } from '../../../io/async/map-concurrent.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { withoutV8NewSpaceGrowth } from '../../../io/new-space.ts';
 import type { ArtifactChunk } from '../../../protocols/fetched.ts';
@@ -108,8 +108,9 @@ export async function storeChunks(
     bytesAdded += chunk.size;
     return { ...chunk, ...(same !== undefined && { same }) };
   };
+  // No job may outlive a failure: the caller then restarts a service that writes to these files.
   const stored = await withoutV8NewSpaceGrowth(() =>
-    mapConcurrentAbortingOnFailure([...chunks], storeOrReuseChunk, form.signal),
+    mapAbortable([...chunks], storeOrReuseChunk, CHUNK_CONCURRENCY, { signal: form.signal }),
   );
   onStored?.({ bytesStored: stored.reduce((sum, chunk) => sum + chunk.size, 0), bytesAdded });
   const list = toCanonicalBytes(ChunkList.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
@@ -117,33 +118,4 @@ export async function storeChunks(
   if (!(await ports.vault.putOnce(key, list))) throw new KeyTaken(key);
   const written = { key, size: list.length, sha256: sha256(list) };
   return { ...written, content: form.content, encodings: [], plain: { size: read } };
-}
-
-/**
- * Maps items concurrently. After a failure, aborts and awaits the other jobs before it rejects, because the caller then
- * restarts a service that writes to the files being read.
- */
-async function mapConcurrentAbortingOnFailure<T, R>(
-  items: readonly T[],
-  work: (item: T, index: number, signal: AbortSignal) => Promise<R>,
-  signal: AbortSignal = AbortSignal.any([]),
-): Promise<R[]> {
-  const failed = new AbortController();
-  const either = AbortSignal.any([signal, failed.signal]);
-  const running = new Set<Promise<R>>();
-  try {
-    return await mapConcurrent(
-      items.entries(),
-      ([index, item]) => {
-        const job = work(item, index, either);
-        running.add(job);
-        return job.finally(() => running.delete(job));
-      },
-      CHUNK_CONCURRENCY,
-    );
-  } catch (error) {
-    failed.abort(error);
-    await Promise.allSettled(running);
-    throw error;
-  }
 }

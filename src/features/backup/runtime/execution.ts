@@ -1,6 +1,7 @@
 import { ExecutionError, StateMachine, type StateMachineDefinition } from 'aws-local-stepfunctions';
 import { type AllowedMachine, type AslState, findReachableStates, type States } from '../../../core/allowed-asl.ts';
 import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
+import { mapAbortable } from '../../../io/async/map-concurrent.ts';
 import { pause, startAbortTimer } from '../../../local/timers.ts';
 import { buildMapItemStateMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
 import { createGivenUpError, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
@@ -114,7 +115,7 @@ async function runTaskMapOrWaitState(
 ) {
   signal.throwIfAborted();
   cloneAsJsonWithinSizeLimit(`the state before "${name}"`, handlerInput.state);
-  if (state.Type === 'Map') return runMapItemsConcurrently(execution, state, handlerInput, signal);
+  if (state.Type === 'Map') return runMapState(execution, state, handlerInput, signal);
   if (state.Type === 'Wait') return pause(Number(handlerInput.own), signal);
   if (state.Type === 'Task') return runTaskStepWithTimeout(execution, name, state, handlerInput.own, signal);
   return undefined;
@@ -152,41 +153,21 @@ async function runTaskStepWithTimeout(
 }
 
 /** Runs all items, `MaxConcurrency` at a time. After a failure, starts no more, and aborts and awaits the others. */
-async function runMapItemsConcurrently(
-  execution: LocalRun,
-  state: MapState,
-  { state: input, own }: HandlerInput,
-  stop: AbortSignal,
-) {
-  const items = own as readonly unknown[];
-  const results: unknown[] = Array.from({ length: items.length });
-  const sibling = new AbortController();
-  const signal = AbortSignal.any([stop, sibling.signal]);
+function runMapState(execution: LocalRun, state: MapState, { state: input, own }: HandlerInput, stop: AbortSignal) {
   const engineDefinition = buildMapItemStateMachine(state);
-  const waiting = items.entries();
-  const runWaitingMapItems = async () => {
-    for (const [Index, Value] of waiting) {
-      signal.throwIfAborted();
-      const context = { Map: { Item: { Index, Value } } };
-      results[Index] = await runMachine(
-        execution,
-        engineDefinition,
-        state.ItemProcessor.States,
-        input,
-        context,
-        signal,
-      );
-    }
-  };
-  const failures: unknown[] = [];
-  const runMapWorker = () =>
-    runWaitingMapItems().catch((error: unknown) => {
-      failures.push(error);
-      sibling.abort(createGivenUpError(unwrapEngineError(error, execution)));
-    });
-  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runMapWorker));
-  if (failures.length > 0) throw failures[0];
-  return results;
+  const runItem = (Value: unknown, Index: number, signal: AbortSignal) =>
+    runMachine(
+      execution,
+      engineDefinition,
+      state.ItemProcessor.States,
+      input,
+      { Map: { Item: { Index, Value } } },
+      signal,
+    );
+  return mapAbortable(own as readonly unknown[], runItem, state.MaxConcurrency, {
+    signal: stop,
+    toReason: (error) => createGivenUpError(unwrapEngineError(error, execution)),
+  });
 }
 
 /** The name of a task's step: the part of its Resource in braces. */
