@@ -12,3 +12,6 @@ export function normalizeServerUrl(url: string): string | undefined {
   const defaultPort = protocol === 'https:' ? '443' : '80';
   return `${host}:${port === '' ? defaultPort : port}${pathname.replace(/\/+$/, '')}${search}`;
 }
+
+/** The parameters that a `postgres://` URL may have. */
+export const POSTGRES_URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcert'];

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { POSTGRES_URL_PARAMETERS } from '../core/normalize-url.ts';
 
 /** The type of a value with exactly one key of `Shape`. */
 type OneOf<Shape extends z.ZodRawShape> = {
@@ -84,18 +85,18 @@ export const ServiceUrl = z
   .url({ protocol: /^https?$/, error: 'write a web address, such as https://scan.example.com' })
   .refine((url) => !hasUserInfo(url), { error: 'this address has a user or password: remove it' });
 
-/** The parameters that `src/io/postgres/connection.ts` supports. A test compares them. */
-export const URL_PARAMETERS: ReadonlySet<string> = new Set(['host', 'sslmode', 'sslrootcert']);
-
 /** A `postgres://` address without a password. */
 const PlainPostgresUrl = z
   .url({ protocol: /^postgres(ql)?$/, error: 'write postgres://user@host:port/database, or { env: NAME }' })
   .refine((url) => (URL.parse(url)?.password ?? '') === '', {
     error: 'this address has a password: take it out, and write `password: { env: NAME }` beside `url`',
   })
-  .refine((url) => [...(URL.parse(url)?.searchParams.keys() ?? [])].every((name) => URL_PARAMETERS.has(name)), {
-    error: `only the parameters ${[...URL_PARAMETERS].join(', ')} are supported: remove the others`,
-  })
+  .refine(
+    (url) => [...(URL.parse(url)?.searchParams.keys() ?? [])].every((name) => POSTGRES_URL_PARAMETERS.includes(name)),
+    {
+      error: `only the parameters ${POSTGRES_URL_PARAMETERS.join(', ')} are supported: remove the others`,
+    },
+  )
   .meta({ secret: true });
 
 export const PostgresUrl = z.union([PlainPostgresUrl, Secret]);

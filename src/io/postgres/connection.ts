@@ -1,3 +1,4 @@
+import { POSTGRES_URL_PARAMETERS } from '../../core/normalize-url.ts';
 import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
 import { BadPostgresSource } from './errors.ts';
 import { splitShellWords } from './shell-words.ts';
@@ -69,8 +70,8 @@ function parsePostgresUrl(urlText: string): URL {
     );
   for (const name of url.searchParams.keys()) {
     // Do not ignore unknown parameters: a client certificate would seem to be used, but would not.
-    if (!URL_PARAMETERS.includes(name))
-      throw createUrlError(`its parameter ${name} is not supported; use ${URL_PARAMETERS.join(', ')}`);
+    if (!POSTGRES_URL_PARAMETERS.includes(name))
+      throw createUrlError(`its parameter ${name} is not supported; use ${POSTGRES_URL_PARAMETERS.join(', ')}`);
   }
   return url;
 }
@@ -88,7 +89,7 @@ export function encodeUrlPassword(urlText: string): string {
   if (odd === undefined) return urlText;
   if (odd !== '%' && URL.parse(urlText)?.username) {
     // The last @ is in a parameter. Otherwise a guess could take a part of the password for the host.
-    if (URL_PARAMETERS.some((name) => userinfo.includes(`?${name}=`))) return urlText;
+    if (POSTGRES_URL_PARAMETERS.some((name) => userinfo.includes(`?${name}=`))) return urlText;
     throw createUrlError('it has more than one @; in a password write @ as %40, / as %2F, ? as %3F, # as %23');
   }
   if (ENCODED.test(userinfo)) {
@@ -103,9 +104,6 @@ export function encodeUrlPassword(urlText: string): string {
 /** Puts a password into an address, in place of any that it has. */
 export const setUrlPassword = (urlText: string, password: string): string =>
   encodeUrlPassword(urlText).replace(/^([a-z]+:\/\/[^:/]*)(?::[^/]*)?@/, `$1:${encodeURIComponent(password)}@`);
-
-/** Parameters that a URL may have. */
-export const URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcert'];
 
 const SECRET_NAME = '[\\w-]*(?:pass|pwd|secret|token|credential)[\\w-]*';
 const SECRET_ARGUMENT = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');

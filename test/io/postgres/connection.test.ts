@@ -4,11 +4,10 @@ import {
   formatSourceWithoutCredentials,
   parseConnection,
   redactPassword,
-  URL_PARAMETERS,
 } from '../../../src/io/postgres/connection.ts';
 import { BadPostgresSource } from '../../../src/io/postgres/errors.ts';
 import { splitShellWords } from '../../../src/io/postgres/shell-words.ts';
-import { URL_PARAMETERS as CONFIG_PARAMETERS, PostgresUrl } from '../../../src/protocols/values.ts';
+import { PostgresUrl } from '../../../src/protocols/values.ts';
 
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 
@@ -50,10 +49,6 @@ describe('a database’s address', () => {
       expect(PostgresUrl.safeParse(`postgres://me@db/shop?${query}`).success).toBe(false);
     },
   );
-
-  test('the config and the connection code accept the same database URL parameters', () => {
-    expect([...CONFIG_PARAMETERS]).toEqual(URL_PARAMETERS);
-  });
 
   test.each([
     'docker exec -e PGPASSWORD=hunter2 -i db',
