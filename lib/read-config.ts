@@ -26,9 +26,9 @@ function readConfigFile(file: string): Uint8Array {
     if (statSync(file).size <= MAX_CONFIG_BYTES) return readFileSync(file);
   } catch (cause) {
     const remedy = 'Write one with `ledgerhold init`, or correct its path, which starts where `cdk` runs.';
-    throw new ConfigMissing(`the configuration ${resolve(file)} cannot be read`, remedy, { cause });
+    throw new ConfigMissing(`the config file ${resolve(file)} cannot be read`, remedy, { cause });
   }
-  const problem = `the configuration ${resolve(file)} is larger than the limit of ${MAX_CONFIG_BYTES / 2 ** 20} MiB`;
+  const problem = `the config file ${resolve(file)} is larger than the limit of ${MAX_CONFIG_BYTES / 2 ** 20} MiB`;
   throw new ConfigMissing(problem, 'Check that this is the right file.');
 }
 

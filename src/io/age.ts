@@ -199,8 +199,8 @@ export const InvalidRecipient = defineError(
 );
 
 export const InvalidIdentity = defineError('InvalidIdentity', 'usage', (why: string) => [
-  `the identity file cannot be used: ${why}`,
-  'Give a file from `age-keygen`: it has a line that starts with AGE-SECRET-KEY-1, and no passphrase.',
+  `the file of --identity is not a decryption key: ${why}`,
+  'Give identity.txt from `init`, or a file from `age-keygen`: it has a line that starts with AGE-SECRET-KEY-1, and no passphrase.',
 ]);
 
 /** A damaged header can cause this error too. The file's digest tells the two cases apart. */
@@ -209,11 +209,9 @@ export const WrongIdentity = defineError(
   'usage',
   (
     count: number,
-    remedy = 'Give an identity whose recipient was in the config when the backup was made. If you have done so, verify the backup.',
+    remedy = 'Give --identity the key whose recipient was in the config when the backup was made. If this is that key, run `ledgerhold verify`.',
   ) => [
-    count === 1
-      ? 'the identity given does not open this file'
-      : `none of the ${count} identities given opens this file`,
+    count === 1 ? 'this decryption key does not open it' : `none of these ${count} decryption keys opens it`,
     remedy,
   ],
 );

@@ -26,7 +26,7 @@ export const ArtifactDamaged = defineError(
 
 /** An encrypted artifact cannot be opened without an identity. */
 export const IdentityNeeded = defineError('IdentityNeeded', 'usage', (key: string, encoding: Encoding) => [
-  `the backup is encrypted (${encoding}): ${key}`,
+  `${key} is encrypted, and no key was given`,
   encoding === 'kms-envelope-v1'
     ? 'Use --identity kms, with the credentials of somebody who may decrypt with the key.'
     : 'Give the decryption key with --identity FILE.',
@@ -149,7 +149,8 @@ async function* reportFileCheck(
     if (isLocked && recipients) vault.onFileCheck?.({ file, outcome: 'locked' });
     reportIfDamaged(vault, file, error);
     // Decryption does not know which file it reads.
-    if (error instanceof LedgerholdError && error.name === 'AgeDamaged') error.message = `${file}: ${error.message}`;
+    if (isLocked || (error instanceof LedgerholdError && error.name === 'AgeDamaged'))
+      error.message = `${file}: ${error.message}`;
     throw error;
   }
 }

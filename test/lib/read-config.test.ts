@@ -12,6 +12,6 @@ test('a missing config is printed with a remedy, and without a stack trace', () 
   expect(thrown).toMatchObject({ name: 'ConfigMissing' });
   // Node prints an error that nobody catches like this.
   const printed = inspect(thrown);
-  expect(printed).toMatch(/the configuration \/.*no-such-config.yaml cannot be read\n.*`ledgerhold init`/);
+  expect(printed).toMatch(/the config file \/.*no-such-config.yaml cannot be read\n.*`ledgerhold init`/);
   expect(printed).not.toMatch(/^\s+at /m);
 });

@@ -36,7 +36,7 @@ export async function writeStackOutputsIntoConfig(
 ): Promise<ImportedOutputs> {
   const file = ctx.resolvePath(configFile);
   const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
-    throw new ConfigMissing(`the configuration ${file} cannot be read`, 'Name it with --config FILE.', { cause });
+    throw new ConfigMissing(`the config file ${file} cannot be read`, 'Name it with --config FILE.', { cause });
   });
   const outputsText = await readTextFile(ctx.resolvePath(outputs)).catch((cause: unknown) => {
     const remedy = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';

@@ -6,7 +6,7 @@ import { getChainCompanionNode, listChainCompanionNodes } from '../../config/pay
 import { assertNoPlaceholders } from '../../config/placeholders.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
-import { defineError } from '../../core/errors.ts';
+import { defineError, getErrorCode } from '../../core/errors.ts';
 import { MAX_CONFIG_BYTES } from '../../core/input-limits.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import type { Encryption, Signer } from '../../core/ports.ts';
@@ -44,7 +44,8 @@ export async function loadConfig(
     if (cause instanceof FileTooLarge) throw cause;
     const remedy =
       'Name it with --config FILE, or write one with `ledgerhold init`. To recover a lost config from your backups, run `ledgerhold init --vault URL --public-key public-key.pem`.';
-    throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
+    if (getErrorCode(cause) === 'ENOENT') throw new ConfigMissing(`there is no config file ${file}`, remedy);
+    throw new ConfigMissing(`the config file ${file} cannot be read`, remedy, { cause });
   });
   assertNoPlaceholders(configFile, text, options);
   const resolveFromConfigFolder = (relative: string) => resolveUserPath(dirname(file), relative);
