@@ -13,7 +13,10 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
   clock: cli.clock,
   signal: cli.signal,
   childEnv: cli.env,
-  report: ({ type, message }) => (type === 'warning' ? cli.warn(message) : cli.note(message)),
+  report: ({ type, message }) => {
+    if (type === 'warning') cli.warn(message);
+    else if (type === 'progress' || cli.flags.verbose === true) cli.note(message);
+  },
   resolvePath: (path) => resolveUserPath(cli.cwd, path),
   formatCommand: (argv, options) => formatLedgerholdCommandLine(cli, argv, options),
 });

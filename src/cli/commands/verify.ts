@@ -12,7 +12,7 @@ interface FileFlags {
 /** Imports each handler only when it runs: reading a dump takes less time than loading the code that verifies sets. */
 export function define(command: Command, act: HandlerFactory): void {
   command
-    .argument('[set...]', 'node/number, a number, a scheduled time, or latest; default: the newest of each node')
+    .argument('[backup...]', 'node/number, a number, a scheduled time, or latest; default: the newest of each node')
     .option('--all', 'every backup; a vault without backups, as at a member, is always read completely')
     .option('--quick', 'only the structure, without reading the backed-up files')
     .option('--no-chain-files', 'everything but chain files, for a member that receives none')

@@ -1,4 +1,5 @@
 import type { Command, Option } from 'commander';
+import { MANUAL_FOLDER } from '../../features/shared/package-root.ts';
 import { getTerminalWidth, type Streams } from '../render/screen.ts';
 import { wrapLines } from '../render/wrap.ts';
 import { EXAMPLES, type Example } from './examples.ts';
@@ -20,7 +21,7 @@ export function configureHelp(program: Command, { stdout, stderr }: Streams): vo
     .addHelpText('afterAll', ({ command, error }) =>
       [
         ...formatExamples(command, getWidth(error)),
-        ...(command === program ? formatExitCodes(getWidth(error)) : []),
+        ...(command === program ? [...formatExitCodes(getWidth(error)), '', 'Manual:', `  ${MANUAL_FOLDER}`] : []),
       ].join('\n'),
     );
 }

@@ -32,10 +32,13 @@ export function formatRecovery({ restorable, backup, lossSeconds, reason }: Reco
 export const formatConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery): string | undefined =>
   restoreTested && [read, restoreTested, keyConfirmed].flatMap((each) => each?.text ?? []).join(' · ');
 
+export const formatTimeUntil = (at: string, now: Date): string =>
+  `in ${formatSeconds((Date.parse(at) - now.getTime()) / 1000)}`;
+
 export function formatNextRun({ nextRunAt, maxLossSeconds }: Recovery, now: Date): string | undefined {
   if (nextRunAt === undefined)
     return maxLossSeconds === undefined ? undefined : 'unknown: the scheduler does not seem to be running';
-  return `in ${formatSeconds((Date.parse(nextRunAt) - now.getTime()) / 1000)}, at ${nextRunAt.replace('.000', '')}`;
+  return `${formatTimeUntil(nextRunAt, now)}, at ${nextRunAt.replace('.000', '')}`;
 }
 
 /** Stand for long lists of checks, by the reason why they were left out. */

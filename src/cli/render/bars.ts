@@ -19,14 +19,15 @@ interface ProgressLine {
   fail(why: string): void;
 }
 
-/** Progress bars for a terminal, one line for each name. */
-export function createBarProgress(stderr: Sink, taskNames: readonly string[]): ProgressView {
+/** Progress bars for a terminal, one line for each name. Unless `isVerbose`, they are erased at the end. */
+export function createBarProgress(stderr: Sink, taskNames: readonly string[], isVerbose = false): ProgressView {
   const lines = new Map(taskNames.map((name) => [name, createProgressLine(name)]));
   const stream = stderr as unknown as WriteStream;
   const logger = new ListrLogger({ processOutput: new ProcessOutput(stream, stream) });
+  const rendererOptions = { logger, collapseErrors: false, clearOutput: !isVerbose };
   const list = new Listr(
     [...lines.values()].map(({ task }) => task),
-    { concurrent: true, exitOnError: false, renderer: Bars, rendererOptions: { logger, collapseErrors: false } },
+    { concurrent: true, exitOnError: false, renderer: Bars, rendererOptions },
   );
   const drawn = list.run();
   return {

@@ -5,7 +5,7 @@ import type { DoctorReport } from '../../features/doctor/doctor.ts';
 
 type Finding = DoctorReport['checks'][number]['findings'][number];
 
-/** The verdict comes first, then the problems, each with its remedy. What is fine follows only with `isVerbose`. */
+/** The verdict comes first, then the problems, each with its remedy. What is fine follows only with `isVerbose`, or as a note if it has advice. */
 export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): string[] {
   const all = report.checks.flatMap(({ check, findings }) => findings.map((finding) => ({ ...finding, check })));
   const causes = all.filter(({ check, level }) => check.id === 'databases' && level === 'fail');
@@ -13,7 +13,10 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
   // A node that `doctor` has started again is no detail.
   const shown = all
     .filter((finding) => !repeated.includes(finding))
-    .filter(({ level, text }) => isVerbose || level !== 'ok' || report.restarted.includes(text));
+    .filter(
+      ({ level, text, remedy }) =>
+        isVerbose || level !== 'ok' || remedy !== undefined || report.restarted.includes(text),
+    );
   const lines = WORST_SEVERITY_FIRST.map((severity) => shown.filter(({ level }) => level === severity)).flatMap(
     (findings) => [
       ...(findings.length === 0 ? [] : ['']),
@@ -21,7 +24,7 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
         // The one finding about this machine is a list of sentences.
         ...(check.id === 'machine' ? text.split(/(?<=\.) /) : [text]).map(
           (line, index) =>
-            `${(index === 0 ? `${level.padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,
+            `${(index === 0 ? `${(level === 'ok' && remedy !== undefined ? 'note' : level).padEnd(7)}  ${check.title}` : '').padEnd(9 + TITLE_WIDTH)}  ${line}`,
         ),
         ...(remedy === undefined || remedy === RUN_DOCTOR ? [] : [`         → ${remedy}`]),
       ]),

@@ -20,34 +20,34 @@ export interface ProgressView {
 /** The shortest time between two lines of a task, to keep logs small. */
 export const LINE_EVERY_MS = 10_000;
 
-/** A task that ends sooner prints only its result. */
-const ANNOUNCE_AFTER_MS = 3_000;
-
-/** Progress as lines, if there is no terminal. */
+/** Progress as lines, if there is no terminal. Unless `isVerbose`, a task that ends within `LINE_EVERY_MS` prints nothing. */
 export function createLineBasedProgressView(
   writeLine: (line: string) => void,
   taskNames: readonly string[],
+  isVerbose = false,
   now: () => number = performance.now.bind(performance),
 ): ProgressView {
   const width = Math.max(0, ...taskNames.map((name) => name.length));
   const timers = new Map<string, NodeJS.Timeout>();
+  const last = new Map<string, number>();
+  const shown = new Set<string>();
   const writeTaskLine = (name: string, text: string) => {
     clearTimeout(timers.get(name));
+    shown.add(name);
+    last.set(name, now());
     writeLine(`${name.padEnd(width)}  ${text}`);
   };
-  const last = new Map<string, number>();
   return {
     begin: (name) => {
       last.set(name, now());
       clearTimeout(timers.get(name));
-      timers.set(name, setTimeout(writeTaskLine, ANNOUNCE_AFTER_MS, name, 'in progress').unref());
+      timers.set(name, setTimeout(writeTaskLine, LINE_EVERY_MS, name, 'in progress').unref());
     },
     update: (name, progress, rate) => {
-      if (now() - (last.get(name) ?? 0) < LINE_EVERY_MS) return;
-      last.set(name, now());
-      writeTaskLine(name, formatProgress(progress, rate));
+      if (now() - (last.get(name) ?? 0) >= LINE_EVERY_MS) writeTaskLine(name, formatProgress(progress, rate));
     },
-    end: (name, result) => writeTaskLine(name, result),
+    end: (name, result) =>
+      isVerbose || shown.has(name) ? writeTaskLine(name, result) : clearTimeout(timers.get(name)),
     fail: (name, why) => writeTaskLine(name, `failed: ${why}`),
     close: async () => {
       for (const timer of timers.values()) clearTimeout(timer);

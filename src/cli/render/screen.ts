@@ -1,4 +1,5 @@
 import { escapeAndTruncateLine, escapeInvisible } from '../../core/printable.ts';
+import { MANUAL_FOLDER } from '../../features/shared/package-root.ts';
 import type { CliContext, CommandResult, GlobalFlags, LogFormat } from '../command.ts';
 import { colorStateWords, paint, shouldUseColor } from './color.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
@@ -24,7 +25,8 @@ export interface Streams {
 
 /**
  * All output goes through the screen: results to stdout, everything else to stderr. Control characters are escaped, so
- * that a message cannot span several lines. On a terminal, lines are wrapped and the words for a state are colored.
+ * that a message cannot span several lines. On a terminal, lines are wrapped, states are colored, and pages of the manual
+ * get their full path.
  */
 export interface Screen {
   note(line: string): void;
@@ -42,7 +44,7 @@ export const getTerminalWidth = ({ columns = 0 }: Sink): number => (columns > 0 
 export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: GlobalFlags): Screen {
   const layOut = (sink: Sink, lines: readonly string[], color: typeof colorErrorName = colorStateWords): string => {
     const escaped = lines.map(escapeAndTruncateLine);
-    const wrapped = sink.isTTY === true ? wrapLines(escaped, getTerminalWidth(sink)) : escaped;
+    const wrapped = sink.isTTY === true ? wrapLines(escaped.map(locateManual), getTerminalWidth(sink)) : escaped;
     const hasColor = shouldUseColor(sink.isTTY === true, env);
     return wrapped.map((line, index) => `${hasColor ? color(line, index) : line}\n`).join('');
   };
@@ -58,10 +60,10 @@ export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: 
       return new Promise((resolve) => stdout.write(text, (error) => resolve(error === undefined || error === null)));
     },
     progress: async (names) => {
-      if (flags.quiet || stderr.isTTY !== true) return createLineBasedProgressView(note, names);
+      if (flags.quiet || stderr.isTTY !== true) return createLineBasedProgressView(note, names, flags.verbose);
       // Loaded only for terminals.
       const { createBarProgress } = await import('./bars.ts');
-      return createBarProgress(stderr, names);
+      return createBarProgress(stderr, names, flags.verbose);
     },
     result: ({ exit, code, data, text, details = [], isDocument }) => {
       if (flags.json) writeJson({ ok: exit === 0, code, ...data });
@@ -77,6 +79,9 @@ export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: 
     },
   };
 }
+
+const locateManual = (line: string): string =>
+  line.replace(/(?<![\w/.-])docs\/(?=[\w/-]+\.md)/g, () => `${MANUAL_FOLDER}/`);
 
 const colorErrorName = (line: string, index: number): string =>
   index === 0 ? line.replace(/^\w+/, (name) => paint('red', name)) : line;

@@ -130,7 +130,11 @@ async function checkDumpAndRestorePermissions(
     const missing = listMissingCreateDbPermission(await server.queryFacts());
     return [
       ...(unreadable.length === 0 ? [] : [toUnreadableTablesFinding(component, unreadable)]),
-      ...missing.map(({ why, make }) => toWarnFinding(`${component} could not be restored: ${why}`, `Run ${make}`)),
+      // Not a risk for the backups: every restore plan has this step.
+      ...missing.map(({ why, make }) => ({
+        ...toOkFinding(why),
+        remedy: `Before a restore, a superuser must run ${make}`,
+      })),
       ...(refusal === undefined
         ? []
         : [toWarnFinding(`${component} could not be restored: ${refusal.message}`, refusal.remedy)]),

@@ -47,7 +47,7 @@ export interface DoctorReport {
 const CHECK_TIMEOUT_SECONDS = 300;
 
 /** Only a check that takes this long is announced. */
-const SLOW_CHECK_MS = 1000;
+const SLOW_CHECK_MS = 5000;
 
 const CONFIG_CHECK: CheckInfo = { id: 'config', title: 'config', needs: 'config' };
 
@@ -110,7 +110,7 @@ export async function runPreDeployChecks(
   const results = [toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx)])];
   for (const { id, title, run } of DEPLOY_CHECKS) {
     ctx.signal.throwIfAborted();
-    ctx.report({ type: 'progress', message: `checking ${title}` });
+    ctx.report({ type: 'detail', message: `checking ${title}` });
     results.push(
       toResult(ctx, { id, title, needs: 'aws' }, await catchAccessDeniedAsWarning(() => run(deployContext))),
     );
@@ -139,9 +139,10 @@ function toReport(results: readonly CheckResult[]): DoctorReport {
   // The warning about an identity on this machine already says to test the copy that is kept.
   const hasIdentityHere = results.some(({ findings }) => findings.some(({ code }) => code === IDENTITY_HERE));
   const isCovered = ({ text }: CheckFinding) => hasIdentityHere && text.endsWith(': decryption key never tested');
+  const isPlainOk = ({ level, remedy }: CheckFinding) => level === 'ok' && remedy === undefined;
   const checks = results.map((result) => ({
     ...result,
-    findings: result.findings.filter((finding) => finding.level === 'ok' || (isFirst(finding) && !isCovered(finding))),
+    findings: result.findings.filter((finding) => isPlainOk(finding) || (isFirst(finding) && !isCovered(finding))),
   }));
   const kinds = checks.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];

@@ -87,7 +87,8 @@ async function runScheduledSetBackup(
   // Prepared for each run, because a secret may have changed.
   const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, name));
   const onCapture = (component: string, { kind }: { readonly kind: string }) => {
-    if (kind !== 'progress') logProgress(ctx, `${name}: backup of ${component} ${kind}`);
+    const message = `${name}: backup of ${component} ${kind}`;
+    if (kind !== 'progress') ctx.report({ type: kind === 'failed' ? 'progress' : 'detail', message });
   };
   try {
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;

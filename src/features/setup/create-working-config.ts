@@ -12,6 +12,7 @@ import { readTextFile } from '../../io/text-file.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import type { Json } from '../shared/json.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
+import { MANUAL_FOLDER } from '../shared/package-root.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openStore, parseVaultLocation } from '../shared/vaults.ts';
@@ -108,7 +109,7 @@ function discover(ctx: DiscoveryContext, request: DiscoveryRequest): Promise<Dis
   return databases.length > 0 ? discoverCanton(ctx, request, databases, web) : discoverChain(ctx, request, web);
 }
 
-const HEADER = ` Every key is explained in docs/config.md. Paths are relative to this file.
+const HEADER = ` Every key is explained in ${MANUAL_FOLDER}/config.md. Paths are relative to this file.
  Restart \`ledgerhold serve\` after a change. The name of the network cannot be changed after the first backup.`;
 
 /** The config, with a placeholder for the recipient. Throws `ConfigInvalid` if the discovery is not a valid one. */

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { BaseContext } from '../shared/context.ts';
-import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/package-root.ts';
 import { writeIfAbsent } from './create-keys.ts';
 import { SECRETS_FOLDER } from './discover/discovery.ts';
 
@@ -25,7 +25,7 @@ export async function writeServiceUnit(
   const writable = ['/var/lib/ledgerhold', ...(vaultFolder === undefined ? [] : [vaultFolder])];
   const isInTemp = [...command, ...writable].some((path) => /^(\/var)?\/tmp\//.test(path));
   const settings: Readonly<Record<string, string>> = {
-    Documentation: `file:${escapeSpecifiers(encodeURI(join(PACKAGE_ROOT, 'docs/serve.md')))}`,
+    Documentation: `file:${escapeSpecifiers(encodeURI(join(MANUAL_FOLDER, 'serve.md')))}`,
     ExecStart: command.map((word) => quote(word).replaceAll('$', '$$$$')).join(' '),
     User: childEnv['PATH'] ? `${actor}\nEnvironment=${quote(`PATH=${childEnv['PATH']}`)}` : actor,
     EnvironmentFile: `-${escapeSpecifiers(join(folder, SECRETS_FOLDER, 'env'))}`,

@@ -9,7 +9,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A line about running work. A warning is shown even if the user has turned progress off. */
 export interface ProgressEvent {
-  readonly type: 'progress' | 'warning';
+  /** A `detail` is progress that only `--verbose` prints. */
+  readonly type: 'progress' | 'detail' | 'warning';
   readonly message: string;
 }
 

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 
 /** The package's folder. Works from the sources and from the built file. */
 export const PACKAGE_ROOT = findPackageRoot(import.meta.dirname);
+export const MANUAL_FOLDER = join(PACKAGE_ROOT, 'docs');
 
 function findPackageRoot(folder: string): string {
   if (existsSync(join(folder, 'package.json')) || folder === dirname(folder)) return folder;

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { APP_DATABASE, PARTICIPANT_DATABASE } from '../../../src/cli/demo/network/engines.ts';
 import { startValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
 import {
   createTempFolder,
@@ -79,8 +80,20 @@ describeWithPostgres('init with an address', () => {
     await admin.query('GRANT pg_read_all_data TO plain');
     await admin.end();
     const { stderr } = await run(folder.path, ['init', plain, '--vault', 'other']);
-    expect(stderr).toContain('ALTER ROLE plain CREATEDB');
     expect(stderr).toContain('ledgerhold.service was left as it is');
+  });
+
+  test('a user who owns the database but may not create others gets one warning from doctor, and a note', async () => {
+    await using stack = new AsyncDisposableStack();
+    const network = stack.adopt(await startPostgresDemoNetwork(), (each) => each.stop());
+    const admin = stack.adopt(await connectPostgres(network.participantUrl), (each) => each.end());
+    await admin.query(`CREATE ROLE node LOGIN PASSWORD '${network.server.password}' IN ROLE pg_read_all_data`);
+    await admin.query(`ALTER DATABASE "${PARTICIPANT_DATABASE}" OWNER TO node`);
+    await admin.query(`REVOKE CONNECT ON DATABASE "${APP_DATABASE}" FROM PUBLIC`);
+    await using folder = await createTempFolder();
+    const text = await expectProtected(folder.path, [network.participantUrl.replace(/\/\/\w+:/, '//node:')]);
+    expect(text).toContain(`Databases that node cannot read will not be backed up: ${APP_DATABASE}.`);
+    expect((await run(folder.path, ['doctor'])).stdout).toMatch(/^note .*\n.* ALTER ROLE "node" CREATEDB;$/m);
   });
 
   test('init sets up backups for a Splice validator, given only its participant’s database and its API', async () => {
@@ -91,6 +104,14 @@ describeWithPostgres('init with an address', () => {
     );
     await using folder = await createTempFolder();
     expect(await expectProtected(folder.path, [network.participantUrl, api.url])).toContain('validator-app:');
+    for (const command of ['backup', 'serve --once', 'verify', 'restore test --identity identity.txt', 'status']) {
+      const { status, stdout, stderr } = await run(folder.path, command.split(' '));
+      // Only a slow machine reports progress.
+      const lines = `${stderr}${stdout}`
+        .split('\n')
+        .filter((line) => line !== '' && !/in progress|, [\d.]+ .?B stored/.test(line));
+      expect({ command, status, excess: lines.slice(5) }).toEqual({ command, status: 0, excess: [] });
+    }
   });
 });
 

@@ -19,7 +19,7 @@ function terminal() {
 
 test('no spinner shows before a step begins, and a step that never began is not marked done', async () => {
   const { sink, seen } = terminal();
-  const bars = createBarProgress(sink, ['first', 'second', 'third']);
+  const bars = createBarProgress(sink, ['first', 'second', 'third'], true);
   bars.begin('first');
   const marks = (name: string) => new Set(seen().flatMap((line) => new RegExp(`(\\S+) ${name}`).exec(line)?.[1] ?? []));
   while (marks('first').size < 4) await sleep(50);

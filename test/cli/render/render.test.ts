@@ -76,12 +76,13 @@ describe('progress output', () => {
     expect(formatProgress({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
   });
 
-  test('progress output prints a line at the start, at the end, and periodically in between', () => {
+  test('verbose progress prints a line at the start, at the end, and periodically in between', () => {
     const lines: string[] = [];
     let now = 0;
     const view = createLineBasedProgressView(
       (line) => lines.push(line),
       ['app', 'participant'],
+      true,
       () => now,
     );
     const progress = createCaptureProgress(view, () => now);
@@ -100,6 +101,20 @@ describe('progress output', () => {
     expect(lines).toHaveLength(5);
     expect(lines[1]).toContain('10.0 MB, 1.0 MB/s');
     expect(lines.at(-1)).toBe('app          failed: gone');
+  });
+
+  test('without --verbose, progress is printed only for a task that takes long or fails', () => {
+    const lines: string[] = [];
+    const view = createLineBasedProgressView((line) => lines.push(line), ['fast', 'slow', 'fail']);
+    jest.useFakeTimers();
+    for (const name of ['fast', 'slow', 'fail']) view.begin(name);
+    jest.advanceTimersByTime(9000);
+    view.end('fast', '1 kB');
+    view.fail('fail', 'gone');
+    jest.runAllTimers();
+    jest.useRealTimers();
+    view.end('slow', '1 GB');
+    expect(lines).toEqual(['fail  failed: gone', 'slow  in progress', 'slow  1 GB']);
   });
 
   test('progress output shows no rate or time left while the tools are starting', () => {

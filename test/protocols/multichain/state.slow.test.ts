@@ -32,7 +32,7 @@ describe('a replica that a backup stops', () => {
     const plan = (await fixture.cli('restore', 'plan')).stdout;
     expect(plan).toMatch(/keys: .*\n +the peers know .* -initprivkey/);
     expect(plan.match(/-initprivkey/g)).toHaveLength(1);
-    const again = await fixture.cli('backup');
+    const again = await fixture.cli('backup', '--verbose');
     expect(again.stderr).toMatch(/state +67.\d MB in .*, [\d.]+ kB stored/);
     expect(await json('sets')).toMatchObject({ sets: [{ bytes: size }, { bytes: size }] });
     expect(await json('verify', '--deep', '--identity', 'identity.txt')).toMatchObject({ code: 'PROVEN_DEEP' });

@@ -134,7 +134,8 @@ export function defineStories(openDriver: OpenDriver): void {
   const story = (title: string, play: () => Promise<void>) => test(title, play, TIME_LIMIT_MS);
 
   story('`serve --once` on a busy Canton network makes mutually consistent backups', async () => {
-    const log = await underLoad(runOk('ledgerhold serve --once'));
+    const log = await underLoad(runOk('ledgerhold serve --once --verbose'));
+    expect(log).toContain('sync: backup of mediator started');
     expect(log).not.toMatch(/sync: backup of mediator started.*participant ended/s);
     await runOk('ledgerhold restore plan --lost sync --lost bank --lost shop --out network');
   });

@@ -21,7 +21,7 @@ interface Options extends VaultAccess {
 
 export function define(command: Command, act: HandlerFactory): void {
   command
-    .argument('<set>', 'node/number, a number, a scheduled time, or latest')
+    .argument('<backup>', 'node/number, a number, a scheduled time, or latest')
     .option('--node <name>', 'the backup’s node, if the vault has several')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)

@@ -33,7 +33,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
     ],
   ];
   return [
-    isVerbose ? `${chain.node}  chain, ${formatSchedule(chain)}` : formatSummary(chain),
+    isVerbose ? `${chain.node}  chain, ${formatSchedule(chain)}` : formatSummary(chain, now),
     ...formatRowsThatHaveText([
       ...(isVerbose ? details : []),
       ['unfinished', chain.unfinished ? UNFINISHED : undefined],

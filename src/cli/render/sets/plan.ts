@@ -14,6 +14,7 @@ const MAX_SHOWN_SETS = 20;
 export function formatBackupPlan(plan: BackupPlan): string[] {
   const starter = plan.isVaultPending ? 'After `cdk deploy`, its schedule' : '`ledgerhold backup`';
   return [
+    `This is a preview: nothing was changed. ${hasFailingNode(plan) ? 'Correct the errors below first.' : `${starter} takes this backup.`}`,
     ...formatTable([
       ['network name', plan.network],
       ['vault', plan.vault],
@@ -29,8 +30,6 @@ export function formatBackupPlan(plan: BackupPlan): string[] {
       `${severity === 'fail' ? 'error' : 'warning'}: ${message}`,
       `  ${remedy}`,
     ]),
-    '',
-    `This is a preview: nothing was changed. ${hasFailingNode(plan) ? 'Correct the config first.' : `${starter} starts this run.`}`,
   ];
 }
 

@@ -23,9 +23,9 @@ export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean)
     ...formatTable([
       ...buildSealRows(set, now),
       ['state', set.tombstone === undefined ? 'kept' : `expired: ${set.tombstone.value.reasons.join('; ')}`],
-      ['order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['spread', `${formatSeconds(value.spreadSeconds)} between the starts of the first and the last component`],
+      ['backup order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
       ['order check', value.verdict.status === 'proven' ? 'passed' : value.verdict.status],
+      ['time span', `all parts were started within ${formatSeconds(value.spreadSeconds)}`],
       ...buildAbsentIdentitiesRows(value),
       ...buildSignerRows(set),
       // The facts of a component, `component.name`, are shown with its receipt.

@@ -3,7 +3,7 @@ import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
-import { formatConfirmations, formatNextRun, formatRecovery } from '../assessment.ts';
+import { formatConfirmations, formatNextRun, formatRecovery, formatTimeUntil } from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */
 export type StatusRow = readonly (string | undefined)[];
@@ -59,11 +59,13 @@ export function buildDrillRows(
 /** A node's one line: `validator-1  restorable: yes, from validator-1/7; 3 h would be lost; restore tested 2 days ago`. */
 export function formatSummary(
   status: Pick<NodeStatus, 'node' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure'>,
+  now: Date,
 ): string {
   const { node, recovery, enabled } = status;
   const parts = [
     `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status)}`,
     ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
+    ...(recovery?.nextRunAt === undefined ? [] : [`next backup ${formatTimeUntil(recovery.nextRunAt, now)}`]),
     ...(enabled ? [] : ['scheduled backups are off']),
   ];
   return `${node}  ${parts.join('; ')}`;

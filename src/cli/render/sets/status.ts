@@ -40,7 +40,7 @@ export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean): 
   ];
   const body = isVerbose
     ? [[`Network ${result.network}, vault ${result.vault}`], findings, ...sections]
-    : [findings, [...sections.flat(), ...formatIdleSchedules(assessment), MORE]];
+    : [[...findings, ...sections.flat(), ...formatIdleSchedules(assessment), MORE]];
   const paragraphs = body.filter((lines) => lines.length > 0);
   return [formatVerdict(assessment), ...paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]))];
 }
@@ -56,7 +56,7 @@ function formatIdleSchedules({ recovery }: NetworkStatus['assessment']): string[
 const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins and keys.';
 
 export const formatNodeStatus = (node: NodeStatus, now: Date, isVerbose: boolean): string[] => [
-  isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node),
+  isVerbose ? `${node.node}  ${formatSchedule(node)}` : formatSummary(node, now),
   ...formatRowsThatHaveText([
     ...(isVerbose ? [...buildRecoveryRows(node, now), ...buildLastBackupRows(node, now)] : []),
     ...buildWarningRows(node),

@@ -27,9 +27,6 @@ const LIST_DATABASES = `SELECT datname, current_setting('server_version_num')::i
   EXISTS (SELECT FROM pg_stat_activity a WHERE a.datid = d.oid AND a.usesysid IS NOT NULL AND a.application_name <> 'ledgerhold')
   FROM pg_database d WHERE datallowconn AND NOT datistemplate ORDER BY datname`;
 
-const ROLE_WITHOUT_CREATEDB =
-  'SELECT quote_ident(rolname) FROM pg_roles WHERE rolname = current_user AND NOT (rolsuper OR rolcreatedb)';
-
 /**
  * Finds the Canton databases at the addresses: all of a server, or the named one. A participant and the apps on its
  * server that read from it are always found together, because one restored without the other forks.
@@ -100,21 +97,13 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   const list = (url: string) =>
     withSession(url, async (session) => {
       await assertNotReplica(session, parse(url));
-      return {
-        url,
-        rows: await session.queryRows(LIST_DATABASES),
-        limitedRoles: await session.queryRows(ROLE_WITHOUT_CREATEDB),
-      };
+      return { url, rows: await session.queryRows(LIST_DATABASES) };
     });
   const given = toDatabaseUrl(address);
   const { host, port, user, database, password } = parse(given);
   const first =
     password === undefined ? setPassword(given, ctx.childEnv['PGPASSWORD']?.replace(/[\r\n]+$/, '') ?? '') : given;
-  const {
-    url: login,
-    rows,
-    limitedRoles,
-  } = await list(first)
+  const { url: login, rows } = await list(first)
     .catch(async (error: unknown) => {
       if (!(error instanceof WrongPassword) || ctx.ask === undefined) throw error;
       return list(setPassword(given, await ctx.ask(`Password of ${user} at ${host}: `, { isSecret: true })));
@@ -125,6 +114,7 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
     });
 
   const found: Inspected[] = [];
+  const unreadable: string[] = [];
   for (const [listed, major, inUse] of rows) {
     const name = String(listed);
     const url = login.replace(/\/[^/?]*(?=\?|$)/, () => `/${encodeURIComponent(name)}`);
@@ -134,20 +124,18 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
       return recognizeDatabase(await createFactsQuerier(session)(canton.positions.queries));
     }).catch((error: unknown) => {
       if (!(error instanceof LedgerholdError) || name === database || ctx.signal.aborted) throw error;
-      ctx.report({ type: 'warning', message: `${name} cannot be read, and is left out: ${error.message}` });
+      unreadable.push(name);
+      ctx.report({ type: 'detail', message: error.message });
     });
     const key = `${host}:${port}/${name}`;
     if (recognized)
       found.push({ ...recognized, name, url, key, major: Number(major), isWanted, isInUse: inUse === 't' });
   }
-  if (found.some(({ isWanted }) => isWanted)) {
-    for (const [role] of limitedRoles)
-      ctx.report({
-        type: 'warning',
-        message: `A restore must create a database. As a superuser of ${host}, run: ALTER ROLE ${role} CREATEDB;`,
-      });
-    return found;
+  if (unreadable.length > 0) {
+    const message = `Databases that ${user} cannot read will not be backed up: ${unreadable.join(', ')}.`;
+    ctx.report({ type: 'warning', message });
   }
+  if (found.some(({ isWanted }) => isWanted)) return found;
   throw new NodeNotFound(
     `${database === 'postgres' ? 'the server' : `the database ${database}`} at ${host}:${port} has no data of a Canton or Splice node that ${user} can read`,
     found.length === 0

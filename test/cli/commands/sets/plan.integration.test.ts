@@ -25,7 +25,7 @@ test('`plan` works before the first `cdk deploy` has created the vault', async (
   expect(stdout).toMatch(/vault +the one that `cdk deploy` makes\n/);
   expect(stdout).toMatch(/signed with +a key that `cdk deploy` makes\n/);
   expect(stdout).toContain('snapshot');
-  expect(stdout.trimEnd()).toMatch(/After `cdk deploy`, its schedule starts this run\.$/);
+  expect(stdout).toMatch(/^This is a preview.* After `cdk deploy`, its schedule takes this backup\.\n/);
 });
 
 test('on AWS, commands that need the vault say how to add it to the config', async () => {
