@@ -55,9 +55,7 @@ function findFileNameRangeMismatch({ file, first, last }: ChainFileReport): Chai
   const [, start, end] = RANGE.exec(basename(file)) ?? [];
   if (start === undefined || first === undefined || last === undefined) return [];
   if (first.number === Number(start) && last.number === Number(end)) return [];
-  return [
-    new ChainBroken(`by its name it has blocks ${start} to ${end}, but it has ${first.number} to ${last.number}`),
-  ];
+  return [new ChainBroken(`its name says blocks ${start} to ${end}, but it has ${first.number} to ${last.number}`)];
 }
 
 function findFirstParentHashMismatch(

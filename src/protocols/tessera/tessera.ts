@@ -34,7 +34,7 @@ export const tessera: Protocol = {
   sameIdentity: [],
   restore: {
     maxAgeDays: 365,
-    maxAgeReason: 'our own policy: Tessera deletes nothing, but newer payloads can come only from the other parties',
+    maxAgeReason: 'only advice: Tessera deletes nothing, but newer payloads can come only from the other parties',
     loses: [
       'payloads that arrived after the backup: the other parties still have theirs',
       'deletions since the backup: payloads that were deleted on purpose exist again',

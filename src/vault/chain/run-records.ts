@@ -14,7 +14,7 @@ export async function requireAgreement(vault: Vault, attempt: Attempt): Promise<
   if (agreement !== undefined) return agreement;
   throw new StaleFence(
     `attempt ${attempt.fence} of the backup for ${attempt.slot} of ${attempt.node} has no last block that the validators agreed on`,
-    'Start the run again from its first state.',
+    'Start the backup again from the beginning.',
   );
 }
 

@@ -56,7 +56,7 @@ export async function sealNextChainManifest(
   }
   throw new HistoryMoved(
     `manifest ${manifest.seq} of ${node} is from the backup for ${stored?.value.slot ?? 'none'}: another run was faster`,
-    'Run again: the run continues from there.',
+    'Run the backup again: it continues after that one.',
   );
 }
 

@@ -20,7 +20,7 @@ export async function readNewestStoredSettings(
   if (found !== undefined && fits) return found;
   throw new NotADocument(
     `${key} is missing, moved, or does not follow the version before it`,
-    'Compare the object with another copy of the vault.',
+    'Compare the file with another copy of the vault.',
   );
 }
 

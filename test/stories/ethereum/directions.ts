@@ -102,7 +102,7 @@ export async function restartNetwork(
     [/^check that all nodes have the newest block/, check],
     ...listBftActions(network, operator, remains),
     ...listRaftActions(operator, remains),
-    [/^Keep away every old node that turns up later/, skip],
+    [/^If an old node turns up later, keep it off the network/, skip],
   ]);
 }
 

@@ -19,11 +19,11 @@ interface ChainVerifyFlags {
 export function define(command: Command, act: HandlerFactory): void {
   command
     .command('verify')
-    .description('verify every block of files that an Ethereum client has exported, as one history, offline')
+    .description('verify exported Ethereum block files offline: every block, and that they form one chain')
     .argument('<file...>', 'exports or archives of blocks, or a folder of them, in any order')
-    .option('--after <hash>', 'the block that the first file follows')
-    .option('--expect-head <hash>', 'the last block of the last file; finds a removed tail')
-    .option('--genesis <file>', 'the network’s genesis file; also verifies which validators committed each block')
+    .option('--after <hash>', 'the hash of the block before the first file')
+    .option('--expect-head <hash>', 'the hash of the last block; detects blocks missing at the end')
+    .option('--genesis <file>', 'the network’s genesis file; also verifies which validators signed each block')
     .addOption(
       new Option('--rule <rule>', 'how to compute a block’s hash from its header; auto: detected from the header')
         .choices(['auto', ...HASH_RULES])
@@ -47,7 +47,7 @@ async function runChainVerify(
     ...STATUS_CODES[result.status],
     data: toChainFilesJson(result),
     schema: ChainFilesJson,
-    text: formatChainVerificationReport(result),
+    text: formatChainVerificationReport(result, cli.flags.verbose === true),
   };
 }
 

@@ -16,7 +16,7 @@ interface Options extends Pick<VaultAccess, 'vault'> {
 export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'the chain, if the vault has several')
-    .addOption(new Option('--format <format>', 'print in a machine-readable format').choices(['kaleido', 'jsonl']))
+    .addOption(new Option('--format <format>', 'print JSON for other programs').choices(['kaleido', 'jsonl']))
     .option(...VAULT_OPTION)
     .action(act<Options>(runHistory));
 }

@@ -3,7 +3,7 @@ import { ImportedHistoryJson, toImportedHistoryJson } from '../../../features/ba
 import { importHistory } from '../../../features/backup/import/import-history.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { formatImportedHistory } from '../../render/chain/backup.ts';
+import { formatChainBackupDetails, formatImportedHistory } from '../../render/chain/backup.ts';
 
 interface Options {
   readonly node?: string;
@@ -30,5 +30,6 @@ async function runImportHistory(
     data: toImportedHistoryJson(result),
     schema: ImportedHistoryJson,
     text: formatImportedHistory(result),
+    details: formatChainBackupDetails(result),
   };
 }

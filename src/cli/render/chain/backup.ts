@@ -31,12 +31,12 @@ export function formatChainBackup(backup: ChainBackup, duration: string): string
   ];
 }
 
-export const formatChainBackupDetails = ({ vault, manifest, historyFiles }: ChainBackup): string[] =>
+export const formatChainBackupDetails = (backup: ChainBackup | ImportedHistory): string[] =>
   formatTable([
-    ['  vault', vault.url],
-    ['  history', formatCount(historyFiles, 'file')],
-    ['  head', manifest.value.head?.hash ?? 'none'],
-    ['  manifest', manifest.sha256],
+    ['  vault', backup.vault.url],
+    ['  history', formatCount('records' in backup ? backup.records.length : backup.historyFiles, 'file')],
+    ['  last block', backup.manifest.value.head?.hash ?? 'none'],
+    ['  manifest', backup.manifest.sha256],
   ]);
 
 function formatExportedFiles({ files, backlog }: ChainBackup, duration: string): string {
@@ -50,18 +50,13 @@ function formatRemainingBlocks(remainingBlockCount: number | undefined, headBloc
     remainingBlockCount === undefined
       ? 'perhaps'
       : `${formatCount(remainingBlockCount, 'block')}, up to ${headBlockNumber + remainingBlockCount}`;
-  return `More to come: ${blocks}. A run takes ${FILES_PER_RUN} files. Run it again, or let \`serve\` continue.`;
+  return `More to come: ${blocks}. A run exports at most ${FILES_PER_RUN} files. Run it again, or let \`serve\` continue.`;
 }
 
-export function formatImportedHistory({ manifest, records, vault }: ImportedHistory): string[] {
+export function formatImportedHistory({ manifest, records }: ImportedHistory): string[] {
   const { node, seq, head } = manifest.value;
   return [
-    `Imported ${formatCount(records.length, 'file')} as ${node}/${seq} into ${vault.url}`,
-    ...formatTable([
-      ['  blocks', `0 to ${head?.number ?? 'none'}, each verified, ${formatTotalSize(records)}`],
-      ['  head', head?.hash ?? ''],
-      ['  manifest', manifest.sha256],
-    ]),
+    `Imported and verified blocks 0 to ${head?.number ?? 'none'} as backup ${node}/${seq}: ${formatCount(records.length, 'file')}, ${formatTotalSize(records)}.`,
     'The next run of `ledgerhold backup` continues from there.',
   ];
 }

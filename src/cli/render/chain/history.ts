@@ -10,7 +10,7 @@ export function formatHistory(history: ChainHistory): string[] {
   const orphanedText = orphaned === 0 ? '' : `; ${orphaned} no longer part of the chain`;
   const head = history.head?.value.head;
   return [
-    `${node} has ${formatCount(files.length, 'file')} (${formatBytes(bytes)}) in ${vault}${orphanedText}`,
+    `${node} is backed up in ${formatCount(files.length, 'file')} (${formatBytes(bytes)}), in the vault ${vault}${orphanedText}`,
     ...(head === null || head === undefined ? [] : [`The last block is ${head.number}, with the hash ${head.hash}`]),
     ...formatHistoryFiles(entries),
   ];

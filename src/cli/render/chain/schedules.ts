@@ -2,9 +2,9 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ChainSchedule, ChainSchedules } from '../../../features/backup/chain/schedules.ts';
 
 export const formatChainSchedules = ({ nodes }: ChainSchedules): string[] =>
-  nodes.length === 0 ? ['no chain in the configuration'] : nodes.map(formatChainSchedule);
+  nodes.length === 0 ? ['The config has no Ethereum chain.'] : nodes.map(formatChainSchedule);
 
 export function formatChainSchedule({ node, enabled, timesADay, by, at }: ChainSchedule): string {
-  const frequency = enabled ? `backed up ${formatCount(timesADay, 'time')} a day` : 'not enabled';
-  return `${node}  ${frequency}, ${by === null ? 'as configured' : `set by ${by} at ${at}`}`;
+  const frequency = enabled ? `is backed up ${formatCount(timesADay, 'time')} a day` : 'has no scheduled backups';
+  return `${node} ${frequency} (${by === null ? 'set in the config' : `set by ${by} at ${at}`}).`;
 }

@@ -25,7 +25,7 @@ async function trackAsOneTask(cli: CliContext, count: number): ReturnType<TrackF
   const name = `reading ${count} chain files`;
   const view = await cli.progress([name]);
   let done = 0;
-  const update = () => view.update(name, { bytes: 0, message: `${done} verified` });
+  const update = () => view.update(name, { bytes: 0, message: `${done} read` });
   view.begin(name);
   return {
     onStart: update,
@@ -36,7 +36,7 @@ async function trackAsOneTask(cli: CliContext, count: number): ReturnType<TrackF
     },
     onFailed: update,
     close: () => {
-      view.end(name, `${done} verified`);
+      view.end(name, `${done} read`);
       return view.close();
     },
   };

@@ -7,35 +7,38 @@ import type { ChainProblem, FirstBlock } from '../../../protocols/ethereum/repor
 
 const formatBlockCount = (count: number): string => formatCount(count, 'block');
 
-export function formatChainVerificationReport(result: ChainFilesResult): string[] {
-  const { files, totals, expected, ranges = [] } = result;
+/** Without `isVerbose`, only the files that are not verified are listed. */
+export function formatChainVerificationReport(result: ChainFilesResult, isVerbose: boolean): string[] {
+  const { status, files, totals, expected, ranges = [] } = result;
   const last = files.at(-1)?.last;
   const rules = Object.entries(totals.rules).map(([rule, blocks]) => `${rule} (${formatBlockCount(blocks)})`);
-  const uncovered = `${formatCount(totals.unchecked, 'item')} that no known field of a header commits to`;
+  const uncovered = `${formatCount(totals.unchecked, 'part')} of blocks, in a format that is not known`;
   return [
     formatVerdict(result),
-    ...files.flatMap(formatFileVerificationResult),
+    ...files.filter((file) => isVerbose || file.status !== 'proven').flatMap(formatFileVerificationResult),
     ...formatTable([
       ['first block', formatFirstBlock(files[0]?.first, expected.after)],
       ['last block', last === undefined ? 'unknown' : `${last.number}, ${last.hash}`],
-      ['block hashes', rules.join(', ') || 'nothing'],
+      ...(isVerbose ? [['block hashes', rules.join(', ') || 'nothing']] : []),
       ...(totals.unchecked === 0 ? [] : [['not checked', uncovered]]),
     ]),
     ...describeCommittedRanges(ranges),
     ...formatUncheckedSealWarnings(result),
+    ...(status === 'violated' ? ['Get a damaged or missing file again, and give only the files of one chain.'] : []),
   ];
 }
 
 function formatVerdict({ status, files, totals }: ChainFilesResult): string {
-  const what = `${formatBlockCount(totals.blocks)} in ${formatCount(files.length, 'file')} (${formatBytes(totals.bytes)} read)`;
+  const all = formatCount(files.length, 'file');
+  const some = `${files.filter((file) => file.status === status).length} of ${all}`;
   return {
-    proven: `Verified ${what}.`,
-    violated: `FAILED: problems among ${what}.`,
-    unknown: `UNKNOWN: could not verify ${what}.`,
+    proven: `Verified ${formatBlockCount(totals.blocks)} in ${all} (${formatBytes(totals.bytes)} read).`,
+    violated: `FAILED: problems in ${some}.`,
+    unknown: `UNKNOWN: could not verify ${some}.`,
   }[status];
 }
 
-const FILE_LABELS = { proven: 'verified', violated: 'damaged ', unknown: 'unknown ' } as const;
+const FILE_LABELS = { proven: 'verified', violated: 'failed  ', unknown: 'unknown ' } as const;
 
 function formatFileVerificationResult(verified: VerifiedChainFile): string[] {
   const { file, status, first, last, blocks, transactions, problems, moreProblems } = verified;
@@ -69,8 +72,9 @@ function formatFirstBlock(first: FirstBlock | undefined, expectedParentHash: str
 }
 
 /** Warns of blocks whose validator signatures (seals) were not checked: forged ones would still pass verification. */
-function formatUncheckedSealWarnings({ uncheckedSeals, unsealedBlocks }: ChainFilesResult): string[] {
-  const unchecked = `Not checked: the validators’ committed seals in ${formatBlockCount(uncheckedSeals)}, which no hash covers`;
-  const unsealed = `Not checked: who made ${formatBlockCount(unsealedBlocks)}. They have no seals, and the genesis names no QBFT, IBFT or Clique`;
+function formatUncheckedSealWarnings({ uncheckedSeals, unsealedBlocks, ranges }: ChainFilesResult): string[] {
+  const hint = ranges === undefined ? ': add `--genesis FILE`' : '';
+  const unchecked = `Not checked: the validators’ signatures on ${formatBlockCount(uncheckedSeals)}${hint}`;
+  const unsealed = `Not checked: who made ${formatBlockCount(unsealedBlocks)}. They are not signed, and the genesis names no QBFT, IBFT or Clique`;
   return [...(uncheckedSeals === 0 ? [] : [unchecked]), ...(unsealedBlocks === 0 ? [] : [unsealed])];
 }

@@ -7,7 +7,7 @@ import type { HistoryProblem } from '../history.ts';
 /** The files in a folder do not match that folder's checksum list. */
 export const ChecksumsWrong = defineError('ChecksumsWrong', 'violation', (what: string) => [
   what,
-  'Use another copy of the files. If the list is of other files, give the files without it.',
+  'Use another copy of the files. If the checksum list belongs to other files, leave it out.',
 ]);
 
 /** A checksum list stored next to block files. */

@@ -81,7 +81,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
       return new OtherForm(file, {
         is: `an archive with something that era1 and ere do not have (byte ${at}: ${what})`,
         remedy:
-          'Compare its SHA-256 with that of its source. If they differ, fetch the file again. If not, it is of another or a newer form: give the same blocks as era1, or from `geth export`.',
+          'Compare its SHA-256 with that of its source. If they differ, fetch the file again. If not, it has another or a newer format: give the same blocks as era1, or from `geth export`.',
       });
     },
   };

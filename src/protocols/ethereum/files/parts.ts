@@ -214,7 +214,7 @@ async function assertRegularFile(file: string, name: string): Promise<void> {
   throw new OtherForm(
     name,
     stats.isDirectory()
-      ? { is: 'a folder in a folder', remedy: 'Give the files in it: FILE/*' }
+      ? { is: 'a subfolder', remedy: 'Subfolders are not read. Name the block files themselves, such as FOLDER/*.rlp*' }
       : { is: 'a pipe or a device', remedy: 'Write its content to a file first.' },
   );
 }

@@ -115,7 +115,7 @@ const ONE_AT_A_TIME =
   'Import one file at a time. With several files, a client continues after one that fails, and blocks are missing without a warning.';
 const ONE_NODE_PER_KEY = 'Never start it while another node with the same key runs: the two can split the chain.';
 const KEYS =
-  'the node’s keys: nodekey (its identity, which a validator needs to seal blocks) and the keystore, which signs transactions';
+  'the node’s keys: nodekey (its identity, which a validator needs to sign blocks) and the keystore, which signs transactions';
 
 const geth: ClientCommands = {
   title: 'geth',
@@ -189,7 +189,7 @@ const besu: ClientCommands = {
     'Besu reads only uncompressed files: decompress them first.',
   ],
   notInFiles: [
-    'the node’s key (the file `key` in its data path): its identity, which a validator needs to seal blocks',
+    'the node’s key (the file `key` in its data path): its identity, which a validator needs to sign blocks',
     'private payloads of Tessera, and the state of private transactions in Besu',
     'permissioning files: static-nodes.json, permissions_config.toml, or the files that --permissions-nodes-config-file and --permissions-accounts-config-file name',
     'receipts and state: the import creates them again, because it executes every block',

@@ -39,7 +39,7 @@ export function buildManualRestoreSteps(restore: ManualRestore): Command[] {
     ? [{ run: formatShellLine(['mkdir', '-p', restore.work]), why: 'create a folder for one file at a time' }]
     : [];
   const { networkGenesis: genesis } = restore;
-  const why = 'set the network’s own rules; without this the node seals blocks that all others refuse';
+  const why = 'set the network’s own rules; without this the node makes blocks that all others refuse';
   const rules =
     init === undefined || genesis === undefined
       ? []
@@ -75,7 +75,7 @@ function buildFetchVerifyAndImportSteps(planned: PlannedChainFile, restore: Manu
         ]),
     {
       run: formatShellLine(commands.importFile(paths, canImportDirectly ? localPath : plain), restore),
-      why: `${blocks}: import; stop here if its status is not 0`,
+      why: `${blocks}: import them, and stop here if that fails`,
     },
     ...(leftovers.length === 0
       ? []

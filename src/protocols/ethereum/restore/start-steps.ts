@@ -71,7 +71,7 @@ function listSaveSteps(input: StartInput): Command[] {
 }
 
 const LATE_NODE_STEP = createCommentOnlyStep(
-  'Keep away every old node that turns up later',
+  'If an old node turns up later, keep it off the network',
   'start it without peers, run ledgerhold backup, and give the node to restore plan with --survivor URL. If it is on another branch, keep its directory, which is the only copy of that branch, and restore the node into a new one',
 );
 
@@ -112,7 +112,7 @@ function listBftOrCliqueStartSteps(input: StartInput): StartSteps {
 
 const RESTART_SEALING = createCommentOnlyStep(
   'Only when all nodes have the same newest block, restart each validator with --mine',
-  'now no block can be replaced',
+  'any earlier, they could replace blocks that exist already',
 );
 
 /**
@@ -122,7 +122,7 @@ const RESTART_SEALING = createCommentOnlyStep(
 function buildStartSealingStep({ paths }: StartInput): Command {
   return {
     run: `${formatShellLine([paths.binary, 'attach', '--exec', 'miner.start()'])} "\${NODE:?}/geth.ipc"`,
-    why: 'only when all nodes have the same newest block: for each validator, with NODE set to its data directory. Do not restart it with --mine, or it seals nothing',
+    why: 'only when all nodes have the same newest block: for each validator, with NODE set to its data directory. Do not restart it with --mine, or it makes no blocks',
   };
 }
 
@@ -208,7 +208,7 @@ function listRaftStartSteps(input: StartInput): StartSteps {
       },
       createCommentOnlyStep(
         'Give all nodes the same static-nodes.json, and start them without --raftjoinexisting',
-        'they form a new cluster. Send nothing yet',
+        'they form a new cluster. Send no transactions yet',
       ),
       buildCheckStep(input),
     ],

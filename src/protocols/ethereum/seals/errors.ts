@@ -4,7 +4,7 @@ import type { ChainProblem } from '../report.ts';
 /** A block is not signed by the active validators as the consensus protocol requires. */
 export const SealsWrong = defineError('SealsWrong', 'violation', (what: string) => [
   what,
-  'Fetch the block again from another validator. If it stays so, do not trust this copy of the chain.',
+  'Fetch the block again from another validator. If the problem remains, do not trust this copy of the chain.',
 ]);
 
 /** A header's validator list differs from the result of the preceding votes. */

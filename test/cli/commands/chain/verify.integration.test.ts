@@ -137,9 +137,11 @@ describe('chain verify', () => {
 
   test('chain verify prints the number and hash of the first and last block', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'b.rlp.gz'], { cwd });
-    expect(stdout).toContain(`first block   10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
-    expect(stdout).toContain(`last block    19, ${chain.hashes[19]}`);
-    expect(stdout).toContain('block hashes  qbft (10 blocks)');
+    expect(stdout).toContain(`first block  10, ${chain.hashes[10]}, after ${chain.hashes[9]} (not checked)`);
+    expect(stdout).toContain(`last block   19, ${chain.hashes[19]}`);
+    expect(stdout).not.toContain('b.rlp.gz');
+    const verbose = await runCli(['chain', 'verify', 'b.rlp.gz', '--verbose'], { cwd });
+    expect(verbose.stdout).toMatch(/verified {2}b.rlp.gz[^]*block hashes {2}qbft \(10 blocks\)/);
     expect(stdout).toMatch(/^Verified 10 blocks in 1 file/);
   });
 
@@ -256,7 +258,7 @@ describe('chain verify', () => {
 
   test('chain verify says that a BFT chain’s validator signatures were not checked', async () => {
     const { stdout } = await runCli(['chain', 'verify', 'a.rlp'], { cwd });
-    expect(stdout).toContain('Not checked: the validators’ committed seals in 9 blocks');
+    expect(stdout).toContain('Not checked: the validators’ signatures on 9 blocks: add `--genesis FILE`');
     expect((await verify('a.rlp')).json()).toMatchObject({ code: 'PROVEN', uncheckedSeals: 9 });
   });
 
@@ -265,7 +267,7 @@ describe('chain verify', () => {
     const starts = chain.blocks.map((_, at) => chain.blocks.slice(0, at).reduce((sum, { length }) => sum + length, 0));
     const next = starts.findIndex((start) => start > DAMAGED);
     expect(exit).toBe(1);
-    expect(stdout).toContain('damaged   damaged.rlp  blocks 0 to 29, 30 blocks');
+    expect(stdout).toContain('failed    damaged.rlp  blocks 0 to 29, 30 blocks');
     // The header itself is changed, and so the block after it follows another one.
     expect(stdout).toContain(
       `ChainBroken: block ${next}, byte ${starts[next]}: its parent is ${chain.hashes[next - 1]}`,
