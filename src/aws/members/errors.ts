@@ -69,7 +69,7 @@ export function translateMemberS3Error(target: MemberBucket, error: unknown): un
   if (!isS3OrNetworkError(error)) return error;
   const detail = formatS3Error(error);
   if (isCredentialsOrClockError(error))
-    return new DeliveryRoleUnusable(`${target.url} does not accept our credentials: ${detail}`, CALLER_REMEDY, {
+    return new DeliveryRoleUnusable(`${target.url} rejects the operator’s login: ${detail}`, CALLER_REMEDY, {
       cause: error,
     });
   // NoSuchUpload means that a call whose response was lost completed the upload, or that someone aborted it. The next
@@ -80,7 +80,7 @@ export function translateMemberS3Error(target: MemberBucket, error: unknown): un
   return new MemberRefused(toMemberFault(target, error, detail), { cause: error });
 }
 
-const CALLER_REMEDY = 'Check our own credentials, clock and delivery role. The member cannot fix this.';
+const CALLER_REMEDY = 'Only the operator can fix this: check its credentials, clock and delivery role.';
 const WAIT_REMEDY = 'Wait: it is retried automatically, after longer and longer pauses.';
 const WRONG_REGION_ERRORS = ['PermanentRedirect', 'AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'];
 

@@ -12,38 +12,34 @@ export interface BucketInfo {
   readonly otherServer?: boolean;
 }
 
+const POLICY = 'the one from `ledgerhold member template --for json` (operator: `ledgerhold members policy`)';
+
 const createFault = (name: string, message: string, remedy: string): MemberFault => ({ name, message, remedy });
 
 /** S3 returns the same error for a wrong bucket owner and for a missing permission. */
-export const createAccessDeniedFault = ({ url, bucket, account, prefix }: BucketInfo, detail: string): MemberFault =>
+export const createAccessDeniedFault = ({ url, account, prefix }: BucketInfo, detail: string): MemberFault =>
   createFault(
     'ACCESS_DENIED',
-    `${url} does not let us add files: ${detail}`,
-    `Give ${bucket} the policy that \`ledgerhold members policy\` prints for ${prefix}*, and see that account ` +
-      `${account} owns the bucket: if another one does now, register your new bucket.`,
+    `${url} does not let the operator add files: ${detail}`,
+    `Check that account ${account} owns the bucket, and that its policy for ${prefix}* is ${POLICY}.`,
   );
 
 export const createNoSuchBucketFault = ({ bucket }: BucketInfo): MemberFault =>
   createFault(
     'NO_SUCH_BUCKET',
     `there is no bucket ${bucket}`,
-    'Create it in your account, and have the check run again. Where files were delivered to it before, or where it is ' +
-      'another one now, register it again: everything is delivered anew.',
+    'Create it in your account, and have the check run again. If it had files before, register it with --again.',
   );
 
 export const createBucketEmptiedFault = ({ url }: BucketInfo): MemberFault =>
   createFault(
     EMPTIED,
-    `the files of our first check in ${url} are gone: the bucket was emptied or created again`,
-    'Register it again: everything is delivered anew, and what is still there stays as it is.',
+    `Ledgerhold’s test files in ${url} are gone: the bucket was emptied or created again`,
+    'Register it again with --again: all missing files are delivered, and existing ones stay.',
   );
 
 export const createWrongRegionFault = ({ bucket, region }: BucketInfo, detail: string): MemberFault =>
-  createFault(
-    'ANOTHER_REGION',
-    `${bucket} is not in ${region}: ${detail}`,
-    'Register the Region that the bucket is in.',
-  );
+  createFault('ANOTHER_REGION', `${bucket} is not in ${region}: ${detail}`, 'Register it with its actual Region.');
 
 export const createUnreachableFault = ({ url, region }: BucketInfo, detail: string): MemberFault =>
   createFault(
@@ -56,7 +52,7 @@ export const createKeyUnusableFault = ({ url, kmsKey }: BucketInfo, detail: stri
   createFault(
     'KEY_UNUSABLE',
     `${url} cannot encrypt with ${kmsKey ?? 'its key'}: ${detail}`,
-    'Enable the key, and allow our delivery role kms:GenerateDataKey and kms:Decrypt through S3 in its policy.',
+    'Enable the key, and allow the operator’s delivery role kms:GenerateDataKey and kms:Decrypt through S3 in its policy.',
   );
 
 /** `encryption` is the encryption that S3 reported, if any. */
@@ -66,16 +62,16 @@ export const createWrongEncryptionKeyFault = (
 ): MemberFault =>
   createFault(
     'ANOTHER_KEY',
-    `${url} encrypts with ${encryption ?? 'nothing that it names'} and not with ${kmsKey ?? 'SSE-S3'}`,
-    'Let the bucket encrypt with SSE-S3, or register the full ARN of your own key that it encrypts with.',
+    `${url} encrypts with ${encryption ?? 'an unknown method'}, not with the registered ${kmsKey ?? 'SSE-S3'}`,
+    'Set the bucket’s default encryption to SSE-S3, or register it with its key: --kms-key ARN.',
   );
 
 export const createRefusedFault = ({ url }: BucketInfo, detail: string): MemberFault =>
   createFault(
     'REFUSED',
-    `${url} refuses what we send: ${detail}`,
-    'Compare the bucket with what `ledgerhold members policy` prints (policy, encryption, ownership, Object Lock), undo ' +
-      'what differs, and have the check run again; if nothing differs, send this message to the operator.',
+    `${url} refuses the operator’s uploads: ${detail}`,
+    'Make the bucket’s policy, encryption, ownership and Object Lock match `ledgerhold member template` (operator: ' +
+      '`ledgerhold members policy`). If they match already, send this message to the operator.',
   );
 
 /** The bucket allows an operation that it must deny. `detail` is S3's error, if there was one other than 403. */
@@ -86,16 +82,15 @@ export const createExcessPermissionFault = (
 ): MemberFault =>
   createFault(
     name,
-    `${target.url} ${EXCESS_PERMISSIONS[name]}${detail === '' ? '' : ` (it says ${detail}, and not 403)`}`,
+    `${target.url} ${EXCESS_PERMISSIONS[name]}${detail === '' ? '' : ` (S3 answered ${detail} instead of 403)`}`,
     name === 'OVERWRITABLE' && target.otherServer === true
-      ? `Turn on versions in ${target.bucket}: policies of other servers than AWS's cannot refuse it, and with versions what ` +
-          'was there stays beneath. `ledgerhold members policy --for json` prints the policy that works there.'
-      : `Replace the policy of ${target.bucket} by the one that \`ledgerhold members policy\` prints, and take back every other ` +
-          'right that you gave our account.',
+      ? `Turn on versioning in ${target.bucket}, so that overwritten files are kept: outside AWS, no policy prevents ` +
+          'overwriting. `ledgerhold members policy --for json` prints the policy that works there.'
+      : `Replace the policy of ${target.bucket} with ${POLICY}, and remove the operator’s other permissions.`,
   );
 
 const EXCESS_PERMISSIONS = {
-  OVERWRITABLE: 'allows us to overwrite files',
-  DELETABLE: 'allows us to delete files',
-  WIDE_OPEN: 'allows us to add files outside of our prefix',
+  OVERWRITABLE: 'allows the operator to overwrite files',
+  DELETABLE: 'allows the operator to delete files',
+  WIDE_OPEN: 'allows the operator to add files outside the delivery folder',
 } as const;

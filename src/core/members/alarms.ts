@@ -44,7 +44,7 @@ export function evaluateMemberAlarms(
     if (getAgeSeconds(lastProgressAt, now) > STALL_SECONDS)
       messages.BACKFILL_STALLED = `nothing was delivered since ${lastProgressAt}${why}`;
   } else if (getAgeSeconds(oldest, now) > LAG_SECONDS) {
-    messages.MEMBER_LAGS = `it is missing what was backed up at ${oldest}${why}`;
+    messages.MEMBER_LAGS = `the backup of ${oldest} is still not delivered${why}`;
   }
   return messages;
 }

@@ -38,7 +38,7 @@ export async function callMemberRoute<Id extends MemberRouteId>(
   const answer = parseIgnoringNewFields(route.answer, json);
   if (answer.success) return answer.data as ApiAnswer<Id>;
   throw new MemberApiUnreachable(
-    `the response to ${route.method} ${path} is not one of the members’ API`,
+    `the answer to ${route.method} ${path} does not look like Ledgerhold’s members’ API`,
     'Check the URL with the operator, and use the same version of Ledgerhold.',
   );
 }
@@ -62,7 +62,7 @@ function toApiError(call: string, status: number, json: unknown): Error {
   const failure = parseIgnoringNewFields(FaultBody, json);
   if (failure.success) {
     const { name, message, remedy } = (failure.data as z.infer<typeof FaultBody>).error;
-    if (name === 'NotRegistered') return new MemberNotRegistered(message, 'Run `ledgerhold member register`.');
+    if (name === 'NotRegistered') return new MemberNotRegistered(message, 'See `ledgerhold member status`.');
     if (status >= 500) return new MemberApiUnreachable(`${message} (${name})`, remedy);
     if (status !== 409 && status !== 429) return new MemberApiDenied(`${message} (${name})`, remedy);
     // The registry's own remedy names commands that only the operator can run.
@@ -72,13 +72,13 @@ function toApiError(call: string, status: number, json: unknown): Error {
   const { message, Message } = GatewayFailure.safeParse(json).data ?? {};
   // After a wrong signature, the further lines repeat the request, with its session token.
   const [reason = ''] = (message ?? Message ?? 'no reason given').split('\n');
-  const text = `${call} was answered with ${status}: ${reason}`;
+  const text = `the members’ API answered ${call} with HTTP ${status}: ${reason}`;
   if (status >= 500 || status === 429) return new MemberApiUnreachable(text, 'Run again in a minute.');
   const isUnknownRoute = (status !== 401 && status !== 403) || reason === 'Missing Authentication Token';
   return new MemberApiDenied(
     text,
     isUnknownRoute
-      ? 'Check the URL: it ends in /v1. If it is right, ask the operator to deploy this version of Ledgerhold.'
-      : 'Check that your credentials are valid, and that your own account’s policy allows execute-api:Invoke: see docs/member-api.md.',
+      ? 'Check the URL: it must end in /v1. If it is right, ask the operator to deploy this version of Ledgerhold.'
+      : 'Check that your AWS credentials are valid, and that your own account’s policy allows execute-api:Invoke: see docs/member-api.md.',
   );
 }

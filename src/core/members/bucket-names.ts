@@ -31,7 +31,7 @@ function validateBucketName({ bucket, account, region }: SubmittedBucket): Membe
   if (!NAME.test(bucket) || RESERVED.test(bucket)) {
     return {
       name: 'BAD_NAME',
-      message: `${JSON.stringify(bucket)} is not a valid name for a bucket that gets files`,
+      message: `${JSON.stringify(bucket)} is not a bucket name that deliveries can use`,
       remedy: 'Give only the name of a general purpose bucket: 3 to 63 lower-case letters, digits and hyphens.',
     };
   }

@@ -22,7 +22,7 @@ export interface Deliverable {
 /** Creates the error for a vault object whose bytes have changed since they were stored. */
 export const createChangedObjectError = ({ key }: Pick<Deliverable, 'key'>): HistoryDamaged =>
   new HistoryDamaged(
-    `the bytes of ${key} have changed since they were stored: they are not delivered`,
+    `${key} in the vault has changed since it was stored, so it is not delivered`,
     'Run `ledgerhold verify --all` and restore what it names from another copy. Then deliver again.',
   );
 
@@ -192,7 +192,7 @@ export type DeliveryRoleUnusable = InstanceType<typeof DeliveryRoleUnusable>;
 export const createTamperedFault = (url: string, objectKey: string): MemberFault => ({
   name: 'TAMPERED',
   message: `${objectKey} in ${url} has changed since it was delivered`,
-  remedy: 'Find out who changed it. Move the object away or restore its first version, then run the check again.',
+  remedy: 'Find out who changed it. Move the file away or restore its first version, then run the check again.',
 });
 
 /** Creates the fault for a delivered file that someone removed. The file is not delivered again automatically. */
@@ -207,19 +207,19 @@ export const createMissingAtMemberFault = (url: string, objectKey: string): Memb
 /** Fault: the destination holds another vault's files, as after a redeployment. Nothing is added to them. */
 export const createForeignHistoryFault = (url: string, objectKey: string): MemberFault => ({
   name: 'OTHER_HISTORY',
-  message: `${url} has the history of another vault: its ${objectKey} is not ours`,
+  message: `${url} has the history of another vault: its ${objectKey} differs from this vault’s`,
   remedy:
-    'Go on with that vault: docs/deploy.md, "Deploy again". Or start anew: the member registers an empty place, and keeps ' +
-    'the old files.',
+    'The operator can continue that vault (docs/deploy.md, "Deploy again"). Or the member registers an empty bucket or ' +
+    'folder, and keeps the old files.',
 });
 
 /** Fault: the destination holds vault files that this vault did not deliver, and we cannot read whose they are. */
 export const createUnreadableHistoryFault = (url: string): MemberFault => ({
   name: 'OTHER_HISTORY',
-  message: `${url} has files of this network that this vault did not send, and we may not read whose they are`,
+  message: `${url} has files of this network that this vault did not send, and the operator may not read them`,
   remedy:
-    'If they are of an earlier vault, go on with that one: docs/deploy.md, "Deploy again". If they are ours, let us read ' +
-    'there (`ledgerhold members policy --grant-reads`), and check again. Or the member registers an empty place.',
+    'If they are from an earlier vault, the operator can continue that one (docs/deploy.md, "Deploy again"). If not, allow ' +
+    'reading (the template’s --grant-reads) and check again, or register an empty bucket or folder.',
 });
 
 /** Faults that reading back can find. */

@@ -189,11 +189,7 @@ export function applyMemberAction(
     case 'resume':
       if (current.state !== 'suspended' && current.state !== 'degraded') return current;
       if (current.destination !== null && (current.check?.faults.length !== 0 || current.checkAsked !== undefined)) {
-        throw createActionRefusedError(
-          previousVersion,
-          action,
-          'no check has found its destination without faults since then',
-        );
+        throw createActionRefusedError(previousVersion, action, 'its destination must first pass a check');
       }
       return withoutFault(current);
     case 'leave':
@@ -276,11 +272,15 @@ export const needsDestinationCheck = (
   member.destination !== null && member.state !== 'left' && (member.check === null || member.checkAsked !== undefined);
 
 function createActionRefusedError(member: Member | undefined, { what }: MemberAction, why?: string): MemberActRefused {
-  const state = member?.state ?? 'not yet invited';
-  return new MemberActRefused(
-    `${member?.member ?? 'the member'} is ${state}, so it cannot ${what}${why === undefined ? '' : `: ${why}`}`,
-    'See `ledgerhold members list`. Run `ledgerhold members check` when the fault is corrected, or register the member again.',
-  );
+  const id = member?.member ?? 'the member';
+  if (member?.state === 'left')
+    return new MemberActRefused(
+      `${id} has left the network`,
+      `To undo that: \`ledgerhold members add ${id} --again\`.`,
+    );
+  const reason = why ?? (member?.destination ? `it is ${member.state}` : 'it has no destination');
+  const remedy = 'See `ledgerhold members list`. Fix the fault and run `ledgerhold members check`, or register again.';
+  return new MemberActRefused(`the action \`${what}\` is not possible for ${id}: ${reason}`, remedy);
 }
 
 /** Whether deliveries to a member are enabled, even if they are waiting for a retry. */

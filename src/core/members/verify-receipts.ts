@@ -103,8 +103,8 @@ function verifyDeliveredObjects(
       ? []
       : [createViolation(code, receiptKey, `${receiptKey} lists ${problemDescription}: ${abbreviateKeys(keys)}`)];
   return [
-    ...createViolationIfAnyKeys('DELIVERED_WRONG', wrong, 'objects with other bytes than in this vault’s history'),
-    ...createViolationIfAnyKeys('DELIVERED_TWICE', twice, 'objects that were listed before, and counts them again'),
+    ...createViolationIfAnyKeys('DELIVERED_WRONG', wrong, 'files that differ from this vault’s'),
+    ...createViolationIfAnyKeys('DELIVERED_TWICE', twice, 'files that an earlier receipt has counted already'),
     ...createUnlistedObjectsFindings(receiptKey, unknown),
   ];
 }
@@ -112,7 +112,7 @@ function verifyDeliveredObjects(
 /** Reports `unknown`, not a violation: the newest manifests may have been removed, or not copied here yet. */
 const createUnlistedObjectsFindings = (receiptKey: string, keys: readonly string[]): Finding[] => {
   if (keys.length === 0) return [];
-  const text = `${receiptKey} lists objects that no manifest here has: removed, or not copied yet (${abbreviateKeys(keys)})`;
+  const text = `${receiptKey} lists files that no manifest here has: removed, or not copied yet (${abbreviateKeys(keys)})`;
   return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about: receiptKey, text }];
 };
 
@@ -233,7 +233,7 @@ export function verifyReadBackFollowsPrevious(
     createViolation(
       'READ_BACK_WRONG',
       readBackKey,
-      `${readBackKey} does not follow from the proof before it: ${names.join(', ')}`,
+      `${readBackKey} contradicts the read-back before it: ${names.join(', ')}`,
     ),
   ];
 }

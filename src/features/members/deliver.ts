@@ -43,8 +43,8 @@ export async function deliverToMembers(ctx: Context, request: DeliverRequest): P
   const registry = await openOrInitializeMemberRegistry(ctx);
   const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
   if (only !== undefined && isMemberDisabled(ctx.config, only)) {
-    const message = `${only.member} is disabled in the configuration (enabled: false)`;
-    throw new UsageError(message, 'Remove that to deliver to it.');
+    const message = `${only.member} is disabled in the config (enabled: false)`;
+    throw new UsageError(message, 'Remove that line to deliver to it.');
   }
   const deployed = await openAwsDeliveryIfDeployed(registry);
   if (only !== undefined && deployed?.serves(only) === true) {

@@ -16,7 +16,7 @@ export async function assertSeparateFolder(
     if (each === undefined) continue;
     const vaultFolder = await resolveRealPath(path(each));
     if (isSameOrSubpath(realFolder, vaultFolder) || isSameOrSubpath(vaultFolder, realFolder)) {
-      throw new UsageError(`${folder} and the vault ${vaultFolder} are one inside the other`, 'Use separate folders.');
+      throw new UsageError(`${folder} and the vault ${vaultFolder} overlap`, 'Use separate folders.');
     }
   }
   for (const { value } of (await readMembers(vault)).members) {
@@ -24,7 +24,7 @@ export async function assertSeparateFolder(
     if (member === memberId || state === 'left' || destination?.kind !== 'folder') continue;
     const otherFolder = await resolveRealPath(destination.path);
     if (!isSameOrSubpath(realFolder, otherFolder) && !isSameOrSubpath(otherFolder, realFolder)) continue;
-    const relation = otherFolder === realFolder ? 'is the folder of' : 'is inside the folder of, or contains that of,';
+    const relation = otherFolder === realFolder ? 'is the folder of' : 'overlaps with the folder of';
     throw new UsageError(`${folder} ${relation} ${member}`, 'Give each member a separate folder.');
   }
 }

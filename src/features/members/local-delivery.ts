@@ -106,7 +106,7 @@ function createProgressReporter(report: BaseContext['report']): (member: string,
     sum.reportedAt = performance.now();
     report({
       type: 'progress',
-      message: `${member}: ${formatCount(sum.objects, 'object')}, ${formatBytes(sum.bytes)} delivered so far`,
+      message: `${member}: ${formatCount(sum.objects, 'file')}, ${formatBytes(sum.bytes)} delivered so far`,
     });
   };
 }

@@ -18,7 +18,7 @@ export async function readMembersOverview(vault: Vault, registry = readMembers(v
   const { statuses, damaged } = await readMemberStatuses(
     vault,
     members.map(({ value }) => value),
-    (node, error) => void warnings.push(`the progress of members with ${node} is unknown: ${getErrorMessage(error)}`),
+    (node, error) => void warnings.push(`the delivery progress of ${node} is unknown: ${getErrorMessage(error)}`),
   );
   return { statuses, unreadable: [...unreadable, ...damaged], warnings };
 }

@@ -37,7 +37,7 @@ export async function requireMember({ vault, ctx }: OpenRegistry, id: string): P
   if (found !== undefined) return found.value;
   const isInConfig = ctx.config.members?.some((each) => each.id === id) === true;
   throw new UsageError(
-    `${vault.url} has no member ${id}`,
+    `there is no member ${id} in the vault ${vault.url}`,
     isInConfig ? `Register it: \`ledgerhold members add ${id}\`.` : 'See `ledgerhold members list`.',
   );
 }

@@ -51,13 +51,13 @@ export function resolveDestination(
   if (bucket === undefined || region === undefined || account === undefined) {
     throw new UsageError(
       `${memberId} has no destination`,
-      'Give --folder, or --bucket with --region and --account, or list the member in the configuration.',
+      'Give --folder, or --bucket with --region and --account, or list the member in the config.',
     );
   }
   if (listed !== undefined && 'account' in listed && listed.account !== account) {
     throw new UsageError(
-      `${memberId} has account ${listed.account} in the configuration, not ${account}`,
-      'Correct one of them: files go only to the account in the configuration.',
+      `${memberId} has account ${listed.account} in the config, not ${account}`,
+      'Correct one of them: files go only to the account in the config.',
     );
   }
   const candidate = {
@@ -72,7 +72,7 @@ export function resolveDestination(
   if (data?.kind === 'bucket') assertNotVaultBucketOrOtherPartition(ctx, data);
   if (data !== undefined) return data;
   const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
-  throw new UsageError(`${memberId} cannot have this bucket: ${issues}`, 'Correct it.');
+  throw new UsageError(`the bucket of ${memberId} is not valid: ${issues}`, 'Correct the option or the config.');
 }
 
 /** Throws `UsageError` for a vault's own bucket. */

@@ -34,7 +34,7 @@ async function resumeOrStartCheckOnAws(
   if (member.state === 'suspended' && (!hasPassedCheck(member) || needsDestinationCheck(member))) {
     const pending = await storeMemberAction(registry, member, { what: 'ask' });
     const remedy =
-      `When \`ledgerhold members list\` shows a check without errors, run \`ledgerhold members resume ` +
+      `A check has started on AWS. When \`ledgerhold members list\` shows that it passed, run \`ledgerhold members resume ` +
       `${member.member}\` again. Until then it stays suspended.`;
     return { ...toCheckStartedResult(registry, pending, await deployed.start(pending)), isRefused: true, remedy };
   }

@@ -43,7 +43,7 @@ async function assertKnownChains({ vault, ctx }: OpenRegistry, chains: readonly 
   const known = await listConfiguredAndStoredChains(vault, configured);
   const unknown = chains.find((name) => !known.includes(name));
   if (unknown === undefined) return;
-  const remedy = `Name some of: ${known.join(', ') || 'there is none'}.`;
+  const remedy = known.length === 0 ? 'It has no chains yet: use --all-chains.' : `Choose from: ${known.join(', ')}.`;
   throw new UsageError(`the network has no chain ${unknown}`, remedy);
 }
 
@@ -59,7 +59,7 @@ export async function suspendMember(ctx: Context, request: SuspendMemberRequest)
   const fault = {
     name: MANUAL_SUSPENSION_FAULT,
     message: request.reason ?? `suspended by ${registry.by}`,
-    remedy: `\`ledgerhold members resume ${member.member}\` continues with the missing files.`,
+    remedy: `The operator can end the suspension with \`ledgerhold members resume ${member.member}\`.`,
   };
   return toMemberResult(registry, await storeMemberAction(registry, member, { what: 'suspend', fault }));
 }

@@ -246,18 +246,18 @@ async function* translateMemberStreamErrors(bytes: AsyncIterable<Uint8Array>): A
 const createMissingFolderFault = (path: string): MemberFault => ({
   name: 'NO_SUCH_FOLDER',
   message: `${path} is not a folder on this machine`,
-  remedy: 'Create it, or mount its disk. Then run the check again.',
+  remedy: 'Create it, or mount its disk.',
 });
 
 const createPathConflictFault = ({ message }: InvalidKey): MemberFault => ({
   name: 'IN_THE_WAY',
-  message: `something else is in the place of a folder or file of the delivery: ${message}`,
+  message: `a file or folder is in the way of the delivery: ${message}`,
   remedy: 'Remove it, and run the check again. Missing files are then sent again.',
 });
 
 const createForeignCanaryFault = (path: string): MemberFault => ({
   name: 'ANOTHER_FOLDER',
-  message: `${path} holds a canary that is not ours`,
+  message: `${path} has the test file of another member or network`,
   remedy: 'Give each member and network a folder of its own.',
 });
 
@@ -269,6 +269,6 @@ const createSymlinkFault = (path: string): MemberFault => ({
 
 const createMissingCanaryFault = (path: string): MemberFault => ({
   name: 'ANOTHER_FOLDER',
-  message: `${path} is not the folder that was checked: its canary is missing`,
+  message: `${path} is missing, emptied or replaced: Ledgerhold’s test file in it is gone`,
   remedy: 'Mount its disk. If you want to use a new folder, register the member again.',
 });

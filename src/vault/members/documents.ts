@@ -85,7 +85,7 @@ export async function readSignedDocument<T extends MemberDocument>(
   if (document === undefined) return undefined;
   const { value, bytes, sha256 } = document;
   if (value.member !== member || value.seq !== seq) {
-    throw createDocumentError(`${key} holds number ${value.seq} of ${value.member}: moved or replayed`);
+    throw createDocumentError(`${key} holds number ${value.seq} of ${value.member}: it was moved or copied there`);
   }
   const [signature, pem] = await Promise.all([vault.get(getSignatureKey(key, sha256)), signers(value.signer)]);
   if (signature === undefined) throw createDocumentError(`${key} has changed since it was signed`);
@@ -133,4 +133,4 @@ export const createMissingDocumentError = (key: string): NotADocument =>
   createDocumentError(`${key} is missing, but newer ones exist`);
 
 const createDocumentError = (message: string): NotADocument =>
-  new NotADocument(message, 'Compare the object with another copy of the vault.');
+  new NotADocument(message, 'Compare the file with another copy of the vault.');

@@ -69,7 +69,7 @@ async function requireMemberVersion(vault: Vault, id: string, key: string): Prom
   if (found === undefined) throw new NotADocument(`${key} is missing`, remedy);
   const { member, n, previous } = found.value;
   if (getMemberKey(id, n) !== key || member !== id) {
-    throw new NotADocument(`${key} holds version ${n} of ${member}: moved or replayed`, remedy);
+    throw new NotADocument(`${key} holds version ${n} of ${member}: it was moved or copied there`, remedy);
   }
   if (computeSelfDigest(found.value) !== found.value.self) throw new NotADocument(`${key} was edited`, remedy);
   const before = n === 1 ? undefined : await vault.get(getMemberKey(id, n - 1));

@@ -59,7 +59,7 @@ export function createStoreDestination(open: () => Promise<Vault>, url: string, 
 
 async function findFaults(store: Vault, wasSound: boolean): Promise<MemberFault[]> {
   if (wasSound && (await store.stat(CANARY)) === undefined) {
-    const message = `${store.url} is not the place that was checked: its canary is missing`;
+    const message = `${store.url} was emptied or replaced: Ledgerhold’s test file there is gone`;
     return [
       { name: 'ANOTHER_FOLDER', message, remedy: 'Find out who emptied it. Then run `members add` with --again.' },
     ];
@@ -67,6 +67,6 @@ async function findFaults(store: Vault, wasSound: boolean): Promise<MemberFault[
   const text = Buffer.from('Written by Ledgerhold to see that deliveries can go here.\n');
   await store.putOnce(CANARY, text);
   if (!(await store.putOnce(CANARY, text))) return [];
-  const message = `${store.url} overwrites objects although it is asked not to`;
+  const message = `${store.url} overwrites existing files, even when asked not to`;
   return [{ name: 'NOT_WRITABLE', message, remedy: 'Use a server that has conditional writes.' }];
 }

@@ -137,7 +137,7 @@ async function verifyDeliveryReceipts(
     context.signers.add(value.signer);
     const since = before?.value.since ?? value.since;
     if (value.since < since) {
-      const text = `${key} is of registration ${value.since}, but the one before it is of the later ${since}`;
+      const text = `${key} belongs to registration ${value.since}, but the one before it to the later registration ${since}`;
       found.add([createViolation('LINK_BROKEN', key, text)]);
     }
     if (value.since !== since)
@@ -164,7 +164,7 @@ async function notePrefilledDestination(
   if (!delivered.some(({ key, outcome }) => key === FORMAT_KEY && outcome === 'there')) return [];
   if ((await vault.stat(getDestinationMarkerKey(member, hashDestinationUrl(destination), 'begun'))) !== undefined)
     return [];
-  const text = `${destination} had files before ${about}, and the member does not let us read: not checked whose history they are`;
+  const text = `${destination} had files before ${about}, which the operator may not read: they could be from another vault`;
   return [{ level: 'note', code: 'PLACE_UNCHECKED', about, text }];
 }
 
@@ -194,13 +194,13 @@ async function verifyReadBacks(
   }
   const unproven = newestReceipt?.value.since === last?.since ? newestReceipt?.value.totals.unproven : undefined;
   if (last !== undefined && unproven !== undefined && last.proven > unproven) {
-    const text = `${getReadBackKey(member, last.seq)} says that ${formatCount(last.proven, 'object was', 'objects were')} unproven, but the receipts say ${unproven}`;
+    const text = `${getReadBackKey(member, last.seq)} says that ${formatCount(last.proven, 'file was', 'files were')} unverified, but the receipts say ${unproven}`;
     found.add([createViolation('READ_BACK_WRONG', getReadBackKey(member, last.seq), text)]);
   }
   found.add(reportDamageFromLastReadBack(last, newestReceipt));
   if (highestReceipt <= receipts) return;
   const about = getDeliveryReceiptKey(member, highestReceipt);
-  const text = `a proof mentions ${about}, but the newest receipt is ${receipts}: removed, or not copied yet`;
+  const text = `a read-back mentions ${about}, but the newest receipt is ${receipts}: removed, or not copied yet`;
   found.add([{ level: 'unknown', code: 'RECEIPTS_MISSING', about, text }]);
 }
 
@@ -214,6 +214,6 @@ function reportDamageFromLastReadBack(
   // Ignore the damage if the member has registered a destination again since that read-back, which resends all files.
   if ((newestReceipt?.value.since ?? 0) > lastReadBack.since) return [];
   const about = getReadBackKey(lastReadBack.member, lastReadBack.seq);
-  const text = `${about} says ${fault.name} about ${fault.key} at ${lastReadBack.destination}, and no later proof says that it is good again`;
+  const text = `${about} says ${fault.name} about ${fault.key} at ${lastReadBack.destination}, and no later read-back found it repaired`;
   return [{ level: 'unknown', code: 'MEMBER_COPY_DAMAGED', about, text }];
 }

@@ -87,6 +87,6 @@ function checkMemberSeqAndNetwork<T extends MemberDocument & { readonly network:
   { key, value }: Document<T>,
 ): Finding | undefined {
   if (value.member === member && value.seq === seq && value.network === (network ?? value.network)) return undefined;
-  const text = `${key} holds number ${value.seq} of ${value.member} in ${value.network}: moved or replayed`;
+  const text = `${key} holds number ${value.seq} of ${value.member} in ${value.network}: it was moved or copied there`;
   return createViolation('LINK_FOREIGN', key, text);
 }

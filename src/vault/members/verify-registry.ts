@@ -73,7 +73,7 @@ function verifyRegistryVersion(
         ? now.destination === null && now.since === 0
         : Buffer.compare(toCanonicalBytes(was), toCanonicalBytes(now)) === 0;
   if (isRight) return findings;
-  const text = `${key} has a destination, or a \`since\`, that its act \`${value.what}\` cannot result in`;
+  const text = `${key} has a destination, or a \`since\`, that does not fit its action \`${value.what}\``;
   return [...findings, createViolation('REGISTRY_WRONG', key, text)];
 }
 

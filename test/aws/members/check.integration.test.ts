@@ -246,5 +246,5 @@ test('a consortium member’s non-AWS bucket that allows overwrites is accepted 
     return { ...answer, headers: rest };
   };
   const [fault] = await check({ otherServer: true });
-  expect(fault).toMatchObject({ name: 'OVERWRITABLE', remedy: expect.stringContaining('Turn on versions') });
+  expect(fault).toMatchObject({ name: 'OVERWRITABLE', remedy: expect.stringContaining('Turn on versioning') });
 });

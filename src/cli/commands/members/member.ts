@@ -15,7 +15,8 @@ import { toVerifyCommandResult } from '../verify-vault.ts';
 import { addSubscriptionOptions, type SubscriptionFlags } from './members.ts';
 import { addTemplateOptions, toPolicyCommandResult } from './policy.ts';
 
-type Run<Flags> = (client: own.MemberClient, flags: Flags, cli: CliContext) => Promise<CommandResult>;
+type Client = own.MemberClient & { readonly isVerbose: boolean };
+type Run<Flags> = (client: Client, flags: Flags, cli: CliContext) => Promise<CommandResult>;
 
 const NO_WAIT = ['--no-wait', 'do not wait for the result of the check'] as const;
 
@@ -27,16 +28,17 @@ export function define(command: Command, act: HandlerFactory): void {
       .option('--api <url>', 'the URL of the members’ API, from the operator; or set LEDGERHOLD_API')
       .option('--member <id>', 'your id in the network; or set LEDGERHOLD_MEMBER')
       .action(
-        act<Flags & Partial<MemberApiAddress>>(async (cli, flags) =>
-          run(await own.openMemberClient(createBaseContext(cli), requireAddress(cli, flags)), flags, cli),
-        ),
+        act<Flags & Partial<MemberApiAddress>>(async (cli, flags) => {
+          const client = await own.openMemberClient(createBaseContext(cli), requireAddress(cli, flags));
+          return run({ ...client, isVerbose: cli.flags.verbose === true }, flags, cli);
+        }),
       );
-  add('status', 'show your state, what you have and lack, and what to do next', async (client) =>
+  add('status', 'show whether your copy is up to date, and what to do next', async (client) =>
     toStatusResult(client, await own.readOwnStatus(client)),
   );
   addTemplateOptions(
-    add('template', 'print a template for your bucket, to which the operator can only add files', runTemplate),
-    'your bucket; default: the registered one, or an account-regional name',
+    add('template', 'print a template that creates your bucket; the operator can only add files', runTemplate),
+    'your bucket; default: the registered one, or a name reserved for your account',
   );
   add('register', 'register your bucket, and have it checked; deliveries start with resume', runRegister)
     .requiredOption('--bucket <name>', 'a bucket in your account')
@@ -59,15 +61,12 @@ export function define(command: Command, act: HandlerFactory): void {
   add('leave', 'leave the network: you keep your files, and receive no more', async (client) =>
     toStatusResult(client, await own.leaveNetwork(client)),
   );
-  add('files', 'list the files of your chains, and which were delivered', runFiles).option(
-    '--chain <name>',
-    'only this chain',
-  );
+  add('files', 'list your chains’ files, and which were delivered', runFiles).option('--chain <name>', 'only this one');
   add('verify', 'verify every file in your bucket', runVerify)
-    .requiredOption('--public-key <file...>', 'PEM file or fingerprint of the operator’s key, not from the bucket')
+    .requiredOption('--public-key <file...>', 'the operator’s key (PEM file or fingerprint), not one from the bucket')
     .option('--remember <file>', 'save the copy’s state here, so that the next run detects removed parts')
     .option('--compare <other...>', 'another member’s copy, or its --remember file; detects a fork')
-    .option('--genesis <file...>', 'also verify who committed the blocks; with several chains: CHAIN=FILE');
+    .option('--genesis <file...>', 'also verify who signed the blocks; with several chains: CHAIN=FILE');
 }
 
 function requireAddress({ env }: CliContext, flags: Partial<MemberApiAddress>): MemberApiAddress {
@@ -75,7 +74,7 @@ function requireAddress({ env }: CliContext, flags: Partial<MemberApiAddress>): 
   if (api !== undefined && member !== undefined) return { api, member };
   throw new UsageError(
     `${api === undefined ? '--api' : '--member'} is missing`,
-    'Give --api URL and --member ID, or set LEDGERHOLD_API and LEDGERHOLD_MEMBER. The operator’s commands are under `ledgerhold members`.',
+    'Give --api URL and --member ID as your operator sent them, or set LEDGERHOLD_API and LEDGERHOLD_MEMBER. If you are the operator, use `ledgerhold members`.',
   );
 }
 
@@ -104,17 +103,17 @@ const runVerify: Run<OwnCopyRequest> = async (client, flags, cli) => {
   return toVerifyCommandResult(await verifyOwnCopy(createBaseContext(cli), client, request));
 };
 
-async function toCheckResult(client: own.MemberClient, requested: own.OwnStatus, wait: boolean) {
+async function toCheckResult(client: Client, requested: own.OwnStatus, wait: boolean) {
   const data = wait ? await own.waitForOwnCheck(client, requested) : requested;
   const result = toStatusResult(client, data);
   if (data.status?.checkWanted !== true) return result;
   return { ...result, exit: wait ? 3 : 0, code: 'CHECK_PENDING' } as const;
 }
 
-const toStatusResult = ({ clock }: own.MemberClient, data: own.OwnStatus): CommandResult => ({
+const toStatusResult = ({ clock, isVerbose }: Client, data: own.OwnStatus): CommandResult => ({
   exit: data.needsAttention ? 1 : 0,
   code: data.needsAttention ? 'NEEDS_ATTENTION' : (data.status?.state.toUpperCase() ?? 'NOT_REGISTERED'),
   data,
   schema: own.OwnStatus,
-  text: formatOwnStatus(data, clock.now()),
+  text: formatOwnStatus(data, clock.now(), isVerbose),
 });

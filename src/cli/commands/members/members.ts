@@ -36,16 +36,16 @@ export interface SubscriptionFlags {
   readonly chainFiles?: boolean;
 }
 
-const ID = ['<id>', 'as in the configuration or `members list`'] as const;
+const ID = ['<id>', 'the member’s id, such as bank-a'] as const;
 
 const WITH_FILES = ['--chain-files', 'also deliver chain files, which is the default'] as const;
-const WITHOUT_FILES = ['--no-chain-files', 'deliver only records, evidence and manifests, to a witness'] as const;
+const WITHOUT_FILES = ['--no-chain-files', 'deliver no blocks, only the small signed records of them'] as const;
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.command('list').description('list members: state, destination, lag, last error').action(act(runListMembers));
+  command.command('list').description('list members, and whether they are up to date').action(act(runListMembers));
   command
     .command('add')
-    .description('register or change a destination, and check it; deliveries start with --deliver or resume')
+    .description('register a member’s folder or bucket, and check it; deliveries start with --deliver or resume')
     .argument(...ID)
     .option('--folder <path>', 'an existing folder on this machine')
     .option('--bucket <name>', 'the member’s bucket; needs --region and --account, unless the config has them')
@@ -74,7 +74,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .command('suspend')
     .description('stop deliveries to a member; its files stay')
     .argument(...ID)
-    .option('--reason <text>', 'shown in the registry and in status')
+    .option('--reason <text>', 'shown to you and to the member')
     .action(act(runSuspendMember));
   command
     .command('resume')
@@ -88,12 +88,9 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act(runRemoveMember));
   command
     .command('receipts')
-    .description('show a member’s signed delivery receipts and read-back proofs, oldest first')
+    .description('count or save the signed records of a member’s deliveries, and of later checks of its copy')
     .argument(...ID)
-    .option(
-      '--out <folder>',
-      'write the original files with their signatures, and proofs into `proofs`; --json prints both',
-    )
+    .option('--out <folder>', 'save them here, with their signatures')
     .action(act(runExportReceipts));
   definePolicy(command, act);
 }
@@ -112,7 +109,7 @@ export const addSubscriptionOptions = (command: Command): Command =>
 function parseChainNameList(text: string): readonly string[] {
   const parsed = MemberChange.shape.chains.safeParse([...new Set(text.split(','))]);
   if (parsed.success && parsed.data) return parsed.data;
-  throw new InvalidArgumentError('give names of chains, 100 at most, such as one,another.');
+  throw new InvalidArgumentError('give up to 100 names of chains, separated by commas.');
 }
 
 async function runListMembers(cli: CliContext): Promise<CommandResult> {
@@ -129,7 +126,7 @@ async function runCheckMemberDestinations(cli: CliContext, _: object, [member]: 
   const checks = await testMemberDestinations(await loadContext(cli), { member });
   const exits = checks.unchecked.map(({ fault }) => getExitCode(fault));
   const exit = pickWorstExitCode([checks.status === 'CHECK_FAILED' ? 1 : 0, ...exits]);
-  const text = formatMemberChecks(checks, cli.clock.now());
+  const text = formatMemberChecks(checks, cli.clock.now(), cli.flags.verbose === true);
   return { exit, code: checks.status, data: json.toMemberChecksJson(checks), schema: json.MemberChecksJson, text };
 }
 
@@ -154,16 +151,12 @@ export const runResumeMember = async (cli: CliContext, _: object, [member = '']:
 const runRemoveMember = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
   toCommandResult(cli, await markMemberAsLeft(await loadContext(cli), { member }));
 
-async function runExportReceipts(
-  cli: CliContext,
-  { out }: { out?: string },
-  [member = '']: Args,
-): Promise<CommandResult> {
+async function runExportReceipts(cli: CliContext, { out }: { out?: string }, [member = '']: Args) {
   if (out === '') throw new UsageError('--out is empty', 'Name the folder for the receipts.');
   const result = await readAndOptionallySaveReceipts(await loadContext(cli), { member, folder: out });
   const code = result.receipts.length === 0 ? 'NO_RECEIPTS' : 'RECEIPTS';
   const text = formatReceiptCountSummary(result);
-  return { exit: 0, code, data: json.toMemberReceiptsJson(result), schema: json.MemberReceiptsJson, text };
+  return { exit: 0, code, data: json.toMemberReceiptsJson(result), schema: json.MemberReceiptsJson, text } as const;
 }
 
 const toCommandResult = ({ clock }: CliContext, result: MemberResult): CommandResult => ({
@@ -172,4 +165,5 @@ const toCommandResult = ({ clock }: CliContext, result: MemberResult): CommandRe
   data: json.toMemberResultJson(result),
   schema: json.MemberResultJson,
   text: formatMemberResult(result, clock.now()),
+  details: result.execution === undefined ? [] : [`Execution on AWS: ${result.execution}`],
 });

@@ -14,9 +14,9 @@ type Flags = Omit<PolicyRequest, 'kind'> & { readonly for: TemplateKind };
 export function definePolicy(command: Command, act: HandlerFactory): void {
   const policy = command
     .command('policy')
-    .description('print a template for the member’s account: a bucket that only allows us to add files')
-    .option('--member <id>', 'default: the only one in the configuration');
-  addTemplateOptions(policy, 'its bucket; default: from the configuration, or an account-regional name')
+    .description('print a template for the member’s account: a bucket to which the operator can only add files')
+    .option('--member <id>', 'default: the only one in the config');
+  addTemplateOptions(policy, 'its bucket; default: from the config, or a name reserved for its account')
     .option('--endpoint <url>', 'the address of an S3 server other than AWS: prints a policy for it')
     .action(act(runPrintPolicyTemplate));
 }
@@ -29,7 +29,7 @@ export const addTemplateOptions = (command: Command, bucketHelp: string): Comman
         .makeOptionMandatory(),
     )
     .option('--bucket <name>', bucketHelp)
-    .option('--kms [arn]', 'encrypt with a key of the member: this one, or a new one')
+    .option('--kms [arn]', 'encrypt with the member’s own KMS key; without an ARN, create one')
     .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', Number)
     .option('--grant-reads', 'allow the operator to read delivered files, to verify that they have not changed');
 

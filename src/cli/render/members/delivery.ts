@@ -1,35 +1,42 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import type { DeliveryResult } from '../../../vault/members/deliver.ts';
-import { formatUnreadableMember } from './members.ts';
+import { buildFaultRows, formatIndentedLabelTable, formatUnreadableMember } from './members.ts';
 
 const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {
   whole: 'is up to date',
-  more: 'does not have all files yet: run again',
-  failed: 'failed; it will be retried automatically',
-  later: 'failed before; the next retry comes later',
-  suspended: 'is suspended: an operator must investigate',
-  off: 'receives no deliveries',
+  more: 'does not have all files yet: run `ledgerhold deliver` again',
+  failed: 'did not get its files; the delivery will be retried',
+  later: 'waits for a retry after a failed delivery; `deliver --member ID` retries now',
+  suspended: 'is suspended; when the cause is fixed, run `ledgerhold members resume ID`',
+  off: 'was skipped: its deliveries are off',
 };
 
-export function formatDelivery(result: DeliverResult): string[] {
-  const started = result.execution === undefined ? [] : [`Started ${result.execution}`];
-  if (result.status === 'STARTED')
-    return [...started, 'The deliveries have started: `ledgerhold members list` shows their progress.'];
-  const { results, unreadable, damages } = result;
-  if (results.length + unreadable.length + damages.length + started.length === 0)
-    return ['No member receives deliveries. See `ledgerhold members list`.'];
+const STARTED = 'Deliveries have started on AWS: `ledgerhold members list` shows their progress.';
+
+const VERDICTS: Partial<Record<DeliverResult['status'], string>> = {
+  NOBODY_TO_DELIVER_TO: 'Nothing was delivered: `ledgerhold members list` shows why.',
+  DAMAGED: 'FAILED: the vault is damaged.',
+  VAULT_BEHIND: 'FAILED: a member has newer backups than the vault.',
+};
+
+/** Without `isVerbose`, members that are up to date or skipped are only counted. */
+export function formatDelivery(result: DeliverResult, isVerbose: boolean): string[] {
+  const started = result.execution === undefined ? [] : [STARTED, ...(isVerbose ? [result.execution] : [])];
+  if (result.status === 'STARTED') return started;
+  const { status, results, unreadable, damages } = result;
+  const count = (wanted: string) => results.filter(({ outcome }) => outcome === wanted).length;
+  const members = formatCount(results.length - count('off') + unreadable.length, 'member is', 'members are');
   const sent = results.reduce((sum, { objects }) => sum + objects, 0);
+  const skipped = count('off') === 0 ? '' : ` Skipped ${count('off')} whose deliveries are off.`;
+  const summary = `${count('whole')} of ${members} up to date: ${formatCount(sent, 'file')} delivered.${skipped}`;
+  const shown = results.filter(({ outcome }) => isVerbose || (outcome !== 'whole' && outcome !== 'off'));
   return [
-    `Delivered ${formatCount(sent, 'file')}, counting manifests and signatures.`,
-    ...results.map(({ member, outcome, totals }) => {
-      const copy = `${formatCount(totals.files, 'chain file')}, ${formatBytes(totals.bytes)}`;
-      return `${member} ${OUTCOME_LABELS[outcome]}${totals.bytes === 0 ? '' : ` (its copy: ${copy})`}`;
-    }),
-    ...results.flatMap(({ member, fault }) =>
-      fault === undefined ? [] : [`${member}: ${fault.name}: ${fault.message}`, `  ${fault.remedy}`],
-    ),
+    VERDICTS[status] ?? `${status === 'DELIVERED' ? '' : 'FAILED: '}${summary}`,
+    ...shown.flatMap(({ member, outcome, fault }) => [
+      `${member} ${OUTCOME_LABELS[outcome].replace('ID', member)}`,
+      ...formatIndentedLabelTable(buildFaultRows({ fault: fault ?? null, check: null })),
+    ]),
     ...unreadable.flatMap(formatUnreadableMember),
     ...damages.flatMap(({ name, message, remedy }) => [`${name}: ${message}`, `  ${remedy}`]),
     ...started,

@@ -5,50 +5,51 @@ import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { OwnFiles, OwnStatus } from '../../../features/members/client/member.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import {
+  buildCheckRow,
   buildDeliveredRow,
+  buildFaultRows,
   buildLagRows,
   buildReadBackRows,
   formatDestination,
   formatIndentedLabelTable,
 } from './members.ts';
 
-export function formatOwnStatus({ member, api, status, next }: OwnStatus, now: Date): string[] {
+/** The verdict, what is wrong or missing, and the next step. */
+export function formatOwnStatus({ member, api, status, next }: OwnStatus, now: Date, isVerbose: boolean): string[] {
   const address = ['--api', api, '--member', member];
   const command = next?.argv && `  ledgerhold ${[...next.argv, ...address].map(quoteShellArg).join(' ')}`;
   return [
-    `${member}  ${status === null ? 'not registered' : describeState(status)}`,
-    ...(status === null ? [] : formatIndentedLabelTable(buildStatusRows(status, now))),
-    '',
-    next?.text ?? 'This is the operator’s record. `ledgerhold member verify` reads your bucket.',
+    `${member} ${status === null ? 'is not registered yet' : describeState(status)}.`,
+    ...(status === null ? [] : formatIndentedLabelTable(buildStatusRows(status, now, isVerbose))),
+    next?.text ?? 'To check the files themselves, run `ledgerhold member verify --public-key OPERATOR.pem`.',
     ...(command ? [command] : []),
   ];
 }
 
-function describeState({ state, environmentBackupTarget }: StatusView): string {
-  if (state === 'invited') return 'registered, no check passed yet';
-  return environmentBackupTarget || state === 'left' ? state : `${state}, paused`;
+function describeState(status: StatusView): string {
+  const { state, environmentBackupTarget, checkWanted, check, behind, chains, chainFiles } = status;
+  if (state === 'left') return 'has left the network';
+  if (state === 'suspended') return 'is suspended, and gets no files';
+  if (state === 'degraded') return 'gets no files at the moment: the last delivery failed';
+  if (state === 'invited')
+    return `is registered, but ${checkWanted || !check ? 'not checked yet' : 'failed the check'}`;
+  const which = chains === null ? 'all chains' : chains.join(', ') || 'no chain';
+  const backups = `the backups of ${which}${chainFiles ? '' : ' (without chain files)'}`;
+  if (!environmentBackupTarget) return `is ready to receive ${backups}, but deliveries are off`;
+  return `receives ${backups}${behind.some(({ manifests }) => manifests > 0) ? '' : ', and is up to date'}`;
 }
 
-function buildStatusRows(status: StatusView, now: Date): string[][] {
-  const { check, checkWanted, fault, chains, chainFiles, retry, behind } = status;
-  const faults = [
-    ...(fault === null ? [] : [fault]),
-    ...(check?.faults ?? []).filter(({ name }) => name !== fault?.name),
-  ];
-  const outcome = check?.faults.length === 0 ? 'passed' : 'failed';
-  const checked = check === null ? 'never' : `${formatTimeAgo(check.at, now)}: ${outcome}`;
+function buildStatusRows(status: StatusView, now: Date, isVerbose: boolean): string[][] {
+  const { retry, behind, readBack, environmentBackupTarget: isOn } = status;
+  const lag = isVerbose || isOn ? buildLagRows(status, { ...status, chains: behind }, now) : [];
   return [
     ['destination', formatDestination(status)],
-    ['chains', `${chains === null ? 'all' : chains.join(', ') || 'none'}${chainFiles ? '' : ', without chain files'}`],
-    ['checked', checkWanted ? `${checked}; a check is pending` : checked],
-    ...faults.flatMap(({ name, message, remedy }) => [
-      [name, message],
-      ['', remedy],
-    ]),
+    ...(isVerbose ? [buildCheckRow(status, now)] : []),
+    ...buildFaultRows(status),
     ...(retry === null ? [] : [['next retry', `at ${retry.at}`]]),
-    buildDeliveredRow(status, now),
-    ...buildReadBackRows(status, now),
-    ...buildLagRows(status, { ...status, chains: behind }, now),
+    ...(isVerbose || (isOn && lag.length === 0) ? [buildDeliveredRow(status, now)] : []),
+    ...(isVerbose || readBack?.fault ? buildReadBackRows(status, now) : []),
+    ...lag,
   ];
 }
 

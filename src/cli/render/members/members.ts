@@ -5,7 +5,7 @@ import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
-import type { MemberResult } from '../../../features/members/member-result.ts';
+import { hasPassedCheck, type MemberResult } from '../../../features/members/member-result.ts';
 import type { MemberReceipts } from '../../../features/members/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
@@ -45,93 +45,104 @@ export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean
       .flatMap(({ status, isDisabled }) => ['', ...formatMemberStatus(status, now, isDisabled)]),
     ...list.unreadable.flatMap((each) => ['', ...formatUnreadableMember(each)]),
     ...list.warnings,
-    ...list.unregistered.map(
-      (id) => `${id}  is in the config, but not registered: run \`ledgerhold members add ${id}\``,
-    ),
+    ...list.unregistered.map((id) => `${id}  is only in the config: register it with \`ledgerhold members add ${id}\``),
   ];
 }
 
+const NO_MEMBERS = 'There are no members: `ledgerhold members add` registers one.';
+
 function formatMemberListVerdict({ members, unreadable, warnings }: MemberList): string {
   const total = members.filter(({ status }) => status.member.state !== 'left').length + unreadable.length;
-  if (total === 0) return 'There are no members: `ledgerhold members add` registers one.';
+  if (total === 0) return NO_MEMBERS;
   if (warnings.length > 0) return 'UNKNOWN: a chain’s backup is damaged, so members may lack files.';
   return `${members.filter(isUpToDate).length} of ${formatCount(total, 'member has', 'members have')} an up-to-date copy.`;
 }
 
-export function formatMemberResult({ member, isDisabled, execution, remedy }: MemberResult, now: Date): string[] {
-  if (execution === undefined) return formatMemberDestinationAndChecks(member, now, isDisabled);
-  const started = `Its check was started (${execution}): \`ledgerhold members list\` shows the result.`;
-  return [...formatMemberDestinationAndChecks(member, now), started, ...(remedy === undefined ? [] : [remedy])];
-}
-
-export const formatMemberChecks = ({ checked, unchecked, started }: MemberChecks, now: Date): string[] => [
-  ...checked.flatMap((member) => formatMemberDestinationAndChecks(member, now)),
-  ...unchecked.flatMap(({ id, fault }) => [`${id}: ${fault.message}`, `  ${fault.remedy}`]),
-  ...started.map((id) => `${id}: its check was started; \`ledgerhold members list\` shows the result`),
+export const formatMemberResult = ({ member, isDisabled, execution, remedy }: MemberResult, now: Date): string[] => [
+  ...formatMemberDetails(member, now, isDisabled),
+  ...(execution === undefined ? [] : [remedy ?? formatCheckStarted(member.member)]),
 ];
 
-export function formatReceiptCountSummary({ member, receipts, objects, proofs, folder }: MemberReceipts): string[] {
-  const delivered = `${formatCount(receipts.length, 'signed delivery receipt')} for ${formatCount(objects, 'file')}`;
-  const summary = `${member} has ${delivered}, and ${formatCount(proofs.length, 'record')} of later checks of its copy`;
-  if (folder !== undefined) return [`${summary}, in ${folder}`];
-  return receipts.length === 0 ? [summary] : [summary, 'Add --out FOLDER to save them, or --json to print them.'];
+const formatCheckStarted = (id: string): string =>
+  `The check of ${id} has started on AWS: \`ledgerhold members list\` shows the result.`;
+
+/** The verdict, and the members that have a problem. */
+export function formatMemberChecks({ checked, unchecked, started }: MemberChecks, now: Date, isVerbose: boolean) {
+  const total = checked.length + unchecked.length;
+  if (total + started.length === 0) return [NO_MEMBERS];
+  const shown = checked.filter((member) => isVerbose || !['active', 'checked'].includes(member.state));
+  const verdict = `${checked.filter(hasPassedCheck).length} of ${formatCount(total, 'destination')} passed the check.`;
+  return [
+    ...(total === 0 ? [] : [verdict]),
+    ...shown.flatMap((member) => formatMemberDetails(member, now)),
+    ...unchecked.flatMap(({ id, fault }) => [`${id} was not checked: ${fault.message}`, `  ${fault.remedy}`]),
+    ...started.map(formatCheckStarted),
+  ];
 }
 
-function formatMemberDestinationAndChecks(
-  member: Member,
-  now: Date,
-  isDisabled = false,
-  moreRows: string[][] = [],
-): string[] {
-  const { check, chains } = member;
-  const checked =
-    check === null ? 'never' : `${formatTimeAgo(check.at, now)}: ${check.faults.length === 0 ? 'passed' : 'failed'}`;
-  const rows = [
-    ['destination', formatDestination(member)],
-    ...(chains === null ? [] : [['chains', chains.join(', ') || 'none']]),
-    ['checked', checked],
-    ...buildErrorAndRetryRows(member),
-    ...moreRows,
+export function formatReceiptCountSummary({ member, receipts, objects, proofs, folder }: MemberReceipts): string[] {
+  if (receipts.length + proofs.length === 0) return [`${member} has no receipts: nothing was delivered to it yet.`];
+  const later = proofs.length === 0 ? '' : `, and ${formatCount(proofs.length, 'record')} of later checks of its copy`;
+  return [
+    `${member} has ${formatCount(receipts.length, 'signed delivery receipt')} for ${formatCount(objects, 'file')}${later}.`,
+    folder === undefined ? 'Add --out FOLDER to save them, or --json to print them.' : `They were saved in ${folder}`,
   ];
-  return [formatMemberStateHeading(member, isDisabled), ...formatIndentedLabelTable(rows)];
 }
+
+const formatMemberDetails = (member: Member, now: Date, isDisabled = false, more: string[][] = []): string[] => [
+  formatMemberStateHeading(member, isDisabled),
+  ...formatIndentedLabelTable([
+    ['destination', formatDestination(member)],
+    ...(member.chains === null ? [] : [['chains', member.chains.join(', ') || 'none']]),
+    buildCheckRow(member, now),
+    ...buildErrorAndRetryRows(member),
+    ...more,
+  ]),
+];
+
+export const buildCheckRow = ({ check }: Pick<Member, 'check'>, now: Date): string[] => [
+  'last check',
+  check === null ? 'none yet' : `${check.faults.length === 0 ? 'passed' : 'failed'} ${formatTimeAgo(check.at, now)}`,
+];
 
 const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
-  invited: 'not ready: its destination must first pass a test upload',
+  invited: 'gets no files until its destination passes a check (a test upload)',
   checked: 'ready',
   active: 'active',
   degraded: 'active, but deliveries fail',
   suspended: 'suspended',
-  left: 'has left',
+  left: 'has left, and keeps its files',
 };
 
 function formatMemberStateHeading(member: Member, isDisabled: boolean): string {
-  const isPaused = !member.environmentBackupTarget && !['left', 'invited'].includes(member.state);
-  const target = isDisabled
-    ? ', disabled in the configuration'
-    : isPaused
-      ? ', paused (`resume` starts its deliveries)'
-      : '';
-  return `${member.member}  ${STATE_LABELS[member.state]}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
+  const { member: id, state } = member;
+  const label = `${id}  ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ', takes no chain files'}`;
+  if (state === 'left') return `${id}  ${STATE_LABELS[state]}`;
+  if (isDisabled) return `${label}, but disabled in the config`;
+  return state === 'checked' ? `${label}; deliveries are off until \`ledgerhold members resume ${id}\`` : label;
 }
 
 export const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
   formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
-function buildErrorAndRetryRows({ member, state, check, fault, retry }: Member): string[][] {
-  const faults = check?.faults.filter(({ name }) => name !== fault?.name) ?? [];
-  return [
-    ...[...(fault === null ? [] : [fault]), ...faults].flatMap(({ name, message, remedy }) => [
+export const buildFaultRows = ({ check, fault }: Pick<Member, 'check' | 'fault'>): string[][] =>
+  [...(fault === null ? [] : [fault]), ...(check?.faults ?? []).filter(({ name }) => name !== fault?.name)].flatMap(
+    ({ name, message, remedy }) => [
       [name, message],
       ['', remedy],
-    ]),
-    // Show how to resume only after an automatic suspension. An operator who suspended the member needs no hint.
-    ...(state !== 'suspended' || fault?.name === MANUAL_SUSPENSION_FAULT
-      ? []
-      : [['', `After a check without errors: \`ledgerhold members resume ${member}\``]]),
-    ...(retry === null
-      ? []
-      : [['next retry', `at ${retry.at}, after ${formatCount(retry.failures, 'failure')} in a row`]]),
+    ],
+  );
+
+function buildErrorAndRetryRows(member: Member): string[][] {
+  const { state, fault, retry } = member;
+  const faults = buildFaultRows(member);
+  // The remedy of a suspension by an operator names the command already.
+  const isStopped = (state === 'suspended' || state === 'invited') && fault?.name !== MANUAL_SUSPENSION_FAULT;
+  const command = `ledgerhold members ${state === 'invited' ? 'check' : 'resume'} ${member.member}`;
+  return [
+    ...faults,
+    ...(retry ? [['next retry', `at ${retry.at}, after ${formatCount(retry.failures, 'failure')} in a row`]] : []),
+    ...(isStopped && faults.length > 0 ? [['next step', `when that is fixed, run \`${command}\``]] : []),
   ];
 }
 
@@ -147,26 +158,19 @@ export const formatMemberDeliverySummary = (status: MemberStatus, now: Date, isD
 
 function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean): string[] {
   const { member, totals } = status;
-  const rows = [
+  const unverified = `${formatCount(totals.unproven, 'file')} found there before delivery, and not compared`;
+  return formatMemberDetails(member, now, isDisabled, [
     buildDeliveredRow(status, now),
-    ...(totals.unproven === 0
-      ? []
-      : [['not verified', `${formatCount(totals.unproven, 'object')} already existed, not read`]]),
+    ...(totals.unproven === 0 ? [] : [['not verified', unverified]]),
     ...buildReadBackRows(status, now),
-    ...buildLagRows(status.member, status, now),
-  ];
-  return formatMemberDestinationAndChecks(member, now, isDisabled, rows);
+    ...buildLagRows(member, status, now),
+  ]);
 }
 
-export function buildDeliveredRow(
-  { totals, lastReceiptAt }: Pick<MemberStatus, 'totals' | 'lastReceiptAt'>,
-  now: Date,
-): string[] {
+export function buildDeliveredRow(status: Pick<MemberStatus, 'totals' | 'lastReceiptAt'>, now: Date): string[] {
+  const { totals, lastReceiptAt: at } = status;
   const delivered = `${formatCount(totals.files, 'chain file')}, ${formatBytes(totals.bytes)}`;
-  return [
-    'delivered',
-    lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${formatTimeAgo(lastReceiptAt, now)}`,
-  ];
+  return ['delivered', at === null ? 'nothing yet' : `${delivered}, last ${formatTimeAgo(at, now)}`];
 }
 
 export function buildLagRows(
@@ -177,28 +181,27 @@ export function buildLagRows(
   const behind = chains.filter(({ manifests }) => manifests > 0);
   if (behind.length === 0 || state === 'left') return [];
   const left = estimateSeconds === null ? '' : `, about ${formatSeconds(estimateSeconds)} left`;
+  const isPartway = progress !== null && progress > 0 && progress < 1;
   return [
-    ...behind.map(({ node, blocks, behindSince }) => [
-      `lag ${node}`,
-      `${formatCount(blocks, 'block')}${behindSince === null ? '' : `, since ${formatTimeAgo(behindSince, now)}`}`,
-    ]),
-    ...(progress === null ? [] : [['progress', `${Math.floor(progress * 100)} %${left}`]]),
+    ...behind.map(({ node, blocks, manifests, behindSince }) => {
+      const what = blocks === 0 ? formatCount(manifests, 'manifest') : formatCount(blocks, 'block');
+      const age = behindSince === null ? '' : `, the oldest backed up ${formatTimeAgo(behindSince, now)}`;
+      return ['not delivered', `${what} of ${node}${age}`];
+    }),
+    ...(isPartway ? [['progress', `${Math.floor(progress * 100)} % delivered${left}`]] : []),
   ];
 }
 
 export function buildReadBackRows({ readBack }: { readonly readBack: ReadBackView | null }, now: Date): string[][] {
   if (readBack === null) return [];
-  const { day, whole, at, fault, unread } = readBack;
-  const date = new Date(day * 86_400_000).toISOString().slice(0, 10);
-  const found = fault === null ? '' : `, ${fault.name}: ${fault.key}`;
-  const left = unread === 0 ? '' : `, ${unread} too large to be read`;
-  return [['read back', `${whole ? '' : 'part of '}the objects of ${date}, ${formatTimeAgo(at, now)}${found}${left}`]];
+  const { whole, at, fault, unread } = readBack;
+  const unchanged = `the files read${whole ? '' : ' so far'} are unchanged`;
+  const found = fault === null ? unchanged : `${fault.name}: ${fault.key}`;
+  const left = unread === 0 ? '' : `; ${unread} skipped as too large`;
+  return [['read back', `${formatTimeAgo(at, now)}: ${found}${left}`]];
 }
 
 export const formatUnreadableMember = ({ id, fault }: UnreadableMember): string[] => [
-  `${id}  unreadable`,
-  ...formatTable([
-    [`  ${fault.name}`, fault.message],
-    ['  ', fault.remedy],
-  ]),
+  `${id}  its records in the vault cannot be read`,
+  ...formatIndentedLabelTable(buildFaultRows({ fault, check: null })),
 ];

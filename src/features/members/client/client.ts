@@ -38,7 +38,7 @@ function parseApiUrl(text: string): URL {
   const isPrivate = url?.protocol === 'https:' || (url?.protocol === 'http:' && LOOPBACK_HOSTS.includes(url.hostname));
   if (url !== null && isPrivate && `${url.username}${url.password}${url.search}${url.hash}` === '') return url;
   throw new UsageError(
-    '--api is not an HTTPS URL without login and query',
+    '--api must be an https:// URL, without a user, a password or a ?query',
     'Give the URL that you got from the operator, such as https://a1b2c3d4e5.execute-api.eu-central-1.amazonaws.com/v1.',
   );
 }

@@ -60,7 +60,7 @@ function parseRequest<Schema extends z.ZodType<object>>(schema: Schema, request:
   const parsed = schema.safeParse(request);
   if (parsed.success) return parsed.data;
   const problems = parsed.error.issues.map(({ path, message }) => [...path.slice(0, 1), message].join(': '));
-  throw new UsageError(`the request is not valid: ${problems.join('; ')}`, 'Correct it. Nothing was sent.');
+  throw new UsageError(`an option is not valid: ${problems.join('; ')}`, 'Correct it. Nothing was sent.');
 }
 
 const CHECK_TIMEOUT_MS = 300_000;
@@ -106,10 +106,8 @@ export async function listOwnFiles(
   const wanted = behind.filter(({ node }) => chain === undefined || node === chain);
   if (chain !== undefined && wanted.length === 0) {
     const names = behind.map(({ node }) => node).join(', ');
-    throw new UsageError(
-      `you receive no chain ${chain}`,
-      names === '' ? 'Leave out --chain.' : `Name one of: ${names}.`,
-    );
+    const remedy = names === '' ? 'Leave out --chain.' : `Name one of: ${names}.`;
+    throw new UsageError(`${chain} is not one of the chains that you receive`, remedy);
   }
   const chains: OwnFiles['chains'] = [];
   for (const { node, block, manifests: missing } of wanted) {
@@ -131,7 +129,7 @@ async function readAllManifests({ call }: MemberClient, node: string): Promise<H
     const page = await call('getHistory', { query: { node, after: String(after) } });
     manifests.push(...page.manifests);
     if (page.next === null) return manifests;
-    if (page.next <= after) throw new MemberApiUnreachable('the API repeats a page', 'Tell the operator.');
+    if (page.next <= after) throw new MemberApiUnreachable('the API’s file list repeats', 'Tell the operator.');
     after = page.next;
   }
 }

@@ -39,16 +39,16 @@ export function findNextStep(status: StatusView | null, now: Date): Advice {
   if (state === 'left') return suggest('You have left, and keep your files. To return, register again.', ...register);
   if (fault?.name === MANUAL_SUSPENSION_FAULT) return demand('Ask the operator: only they can end this suspension.');
   if (check?.faults.some(({ name }) => name === EMPTIED) === true)
-    return demand('Find out who emptied the bucket, then get everything again.', ...again);
-  if (checkWanted && fault === null) return suggest('Your bucket is being checked, usually within a minute.');
-  if (checkWanted || check?.faults.length !== 0) return demand('Correct the fault, then check again.', 'check');
+    return demand('Find out who emptied the bucket, then register it again to get all files.', ...again);
+  if (checkWanted && fault === null) return suggest('Your bucket is being checked. See the status in a minute.');
+  if (checkWanted || check?.faults.length !== 0) return demand('Fix the problem, then check again.', 'check');
   if (state === 'suspended')
     return demand('The check has passed. Ask the operator to resume deliveries, or register again.', ...again);
   if (state === 'degraded')
-    return demand('A delivery has failed, and will be retried. A check retries it now.', 'check');
+    return demand('The failed delivery will be retried. To retry it now, run a check.', 'check');
   if ((readBack?.fault ?? null) !== null)
-    return demand('A delivered file is missing or has changed. Move a wrong one away, then get it again.', ...again);
-  if (!status.environmentBackupTarget) return suggest('Start deliveries: you get all earlier files too.', 'resume');
+    return demand('A delivered file is missing or has changed. Move it away, then register again.', ...again);
+  if (!status.environmentBackupTarget) return suggest('Start deliveries. You also get all missed files.', 'resume');
   const behindSince = status.behind.map((chain) => chain.behindSince);
   const alarm = Object.values(evaluateMemberAlarms({ ...status, behindSince }, now)).find((each) => each !== undefined);
   return alarm === undefined ? { needsAttention: false, next: null } : demand(`Tell the operator: ${alarm}.`);

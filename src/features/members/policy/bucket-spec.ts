@@ -28,7 +28,7 @@ export function buildBucketSpec(
   const operatorAccount = getOperatorAwsAccount(config);
   if (operatorAccount === undefined) {
     const remedy = 'Write it as `account` under `aws`, or under `vault.s3` if the vault is a bucket on AWS.';
-    throw new UsageError('the configuration does not have your AWS account', remedy);
+    throw new UsageError('the config does not name your AWS account, which the member’s policy must admit', remedy);
   }
   const parties = { network: config.network, member, operatorAccount, operatorRegion: getRegionIfUsedInNames(config) };
   return parseBucketSpec(parties, bucket, options);
@@ -52,7 +52,7 @@ export function parseBucketSpec(
   const [issue] = parsed.error.issues;
   throw new UsageError(
     `${OPTION_BY_FIELD[String(issue?.path[0])] ?? 'the member'}: ${issue?.message}`,
-    'See `--help` of the command.',
+    'Correct the option, and run again.',
   );
 }
 
@@ -76,15 +76,14 @@ export function assertSpecFitsLocationAndTemplate(
     const [first] = locations;
     if (first === undefined || (first.account === account && first.region === region)) continue;
     const remedy =
-      'Bucket and key must be in the member’s account and in one Region. Check the configuration, a bucket name that ends in -an, and the key’s ARN.';
+      'Bucket and key must be in the member’s account and in one Region. Check the config, the key’s ARN, and the bucket’s name if it ends in -an.';
     throw new UsageError(
       `the member is in ${first.account} in ${first.region}, not in ${account} in ${region}`,
       remedy,
     );
   }
   if (kind !== 'json') return;
-  const remedy =
-    'Without a template the policy is for an existing bucket. Name it, or choose a template that creates one.';
+  const remedy = '--for json prints only a policy, for an existing bucket and key. The other templates create them.';
   if (bucket === undefined) throw new UsageError('the bucket’s name is unknown: give --bucket', remedy);
   if (key === 'new') throw new UsageError('the key’s ARN is unknown: give --kms ARN', remedy);
   if (lock !== undefined) throw new UsageError('--object-lock-days belongs to the bucket, not to its policy', remedy);

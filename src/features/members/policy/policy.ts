@@ -53,7 +53,7 @@ export async function buildMemberBucketTemplateOrPolicy(ctx: Context, request: P
   const { id, bucket, account, region } = selectNamedOrOnlyMember(config, request.member);
   const nonAws = await findNonAwsBucket(ctx, id, request);
   if (nonAws !== undefined) return buildNonAwsPolicy(ctx, id, nonAws.bucket, request);
-  if (config.members?.some((each) => each.id === id) !== true) warn(ctx, `the configuration has no member ${id} yet`);
+  if (config.members?.some((each) => each.id === id) !== true) warn(ctx, `the config has no member ${id} yet`);
   const spec = buildBucketSpec(config, id, bucket, request);
   return buildAwsPolicy(ctx, request.kind, spec, { account, region, partition: getOperatorPartition(config) });
 }
@@ -116,8 +116,8 @@ function buildNonAwsPolicy(
   }
   if (bucket === undefined) throw new UsageError('the bucket’s name is unknown', 'Give it with --bucket.');
   const policy = buildNonAwsUserPolicy({ network, member, bucket, reads: grantReads });
-  warn(ctx, 'Attach it to the user whose keys the deliveries use. It works on servers with the same policies as AWS.');
-  warn(ctx, `It cannot prevent overwriting: turn on versioning in ${bucket}, so that old versions are kept.`);
+  warn(ctx, 'Attach this policy to the user whose keys the deliveries use. The server must support AWS’s policies.');
+  warn(ctx, `The policy cannot prevent overwriting: turn on versioning in ${bucket}, so that old versions are kept.`);
   const prefix = getMemberPrefix(network, member);
   return { network, member, bucket, prefix, role: undefined, kind, template: formatPrettyJsonAsLines(policy) };
 }
@@ -137,20 +137,20 @@ function selectNamedOrOnlyMember({ members = [] }: Config, requestedMemberId: st
   const id = requestedMemberId ?? (others.length === 0 ? only : undefined);
   if (id === undefined) {
     const remedy = `Name one with --member${ids.length === 0 ? ' ID' : `: ${ids.join(', ')}`}.`;
-    throw new UsageError(`the configuration has ${ids.length} members`, remedy);
+    throw new UsageError(`the config has ${ids.length} members`, remedy);
   }
   const found = members.find((member) => member.id === id);
   if (found === undefined) return { id };
   if ('folder' in found) {
     throw new UsageError(
       `the member ${id} has a folder, not a bucket`,
-      'A folder needs no policy: give us permission to write into it.',
+      'A folder needs no policy: let the user that runs Ledgerhold write into it.',
     );
   }
   if (!('account' in found))
     throw new UsageError(
       `the bucket of ${id} is not on S3`,
-      'It needs no policy: give us the role that a vault needs there.',
+      'It needs no policy: give the operator the role that a vault needs there.',
     );
   const { bucket, account, region } = found;
   return { id, bucket, account, region };

@@ -86,6 +86,24 @@ describe('members of a deployed network', () => {
     expect((await cli('members', 'check')).json()).toMatchObject({ code: 'CHECK_ASKED', asked: ['bank-a'] });
   });
 
+  test('`members check` and `deliver` give their verdict first, and list only members with a problem', async () => {
+    const print = async (...args: string[]) => (await runCli(args, { cwd })).stdout;
+    expect(await print('members', 'check')).toMatch(/^There are no members/);
+    await cli('members', 'add', 'bank-b', '--deliver');
+    expect(await print('members', 'check')).toBe('1 of 1 destination passed the check.\n');
+    expect(await print('deliver', '--member', 'bank-b')).toBe('1 of 1 member is up to date: 1 file delivered.\n');
+    await cli('members', 'suspend', 'bank-b');
+    expect(await print('deliver', '--member', 'bank-b')).toMatch(/^FAILED: 0 of 1 member .*\nbank-b is suspended/);
+  });
+
+  test('a removed member comes back with the command that the refusal names', async () => {
+    await cli('members', 'add', 'bank-b');
+    await cli('members', 'remove', 'bank-b');
+    const { stderr } = await runCli(['members', 'resume', 'bank-b'], { cwd });
+    const [, command = ''] = /`ledgerhold (.*)`/.exec(stderr) ?? [];
+    expect((await cli(...command.split(' '))).json()).toMatchObject({ code: 'CHECKED' });
+  });
+
   describe('members whose delivery has failed', () => {
     const vault = () => createFolderVault(join(cwd, 'vault'));
     const fail = async (member: string) => {
@@ -121,7 +139,7 @@ describe('members of a deployed network', () => {
     const asked = await cli('members', 'resume', 'bank-a');
     expect(asked.json()).toMatchObject({ code: 'CHECK_ASKED', state: 'suspended' });
     expect(asked.exit).toBe(5);
-    expect(asked.json()['remedy']).toMatch(/^When .* run `ledgerhold members resume bank-a` again/);
+    expect(asked.json()['remedy']).toMatch(/^A check .* run `ledgerhold members resume bank-a` again/);
     const result = await runCli(['members', 'resume', 'bank-a'], { cwd });
     expect(result.stdout).toContain('run `ledgerhold members resume bank-a` again. Until then it stays suspended.');
     await check([]);

@@ -72,6 +72,9 @@ test('a consortium member’s self-service commands work without a config file',
     0,
     expect.stringMatching(/ledgerhold member resume --api \S+ --member bank-a/),
   ]);
+  expect(registered.stdout).toMatch(/^bank-a is ready to receive the backups of all chains, but deliveries are off/);
+  expect((registered.stderr + registered.stdout).trimEnd().split('\n')).toHaveLength(5);
+  expect((await run(['status', '--verbose'])).stdout).toMatch(/last check +passed/);
   expect(await member('template', '--for', 'json')).toMatchObject({ bucket: 'bank-a-ledgers' });
   const history = new ToyHistory(api.vault);
   await history.seal(Buffer.from('first'));
@@ -88,7 +91,10 @@ test('a consortium member’s self-service commands work without a config file',
   });
   expect(await member('pause')).toMatchObject({ exit: 0, code: 'PAUSED', status: { environmentBackupTarget: false } });
   expect(await member('leave')).toMatchObject({ exit: 0, code: 'LEFT' });
-  expect(await member('resume')).toMatchObject({ exit: 5, error: { remedy: expect.stringMatching(/member status/) } });
+  expect(await member('resume')).toMatchObject({
+    exit: 5,
+    error: { message: expect.stringMatching(/^bank-a has left/), remedy: expect.stringMatching(/member status/) },
+  });
 });
 
 test('a consortium member’s bucket template admits the upload role of an operator in another Region', async () => {
