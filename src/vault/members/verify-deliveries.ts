@@ -164,7 +164,7 @@ async function notePrefilledDestination(
   if (!delivered.some(({ key, outcome }) => key === FORMAT_KEY && outcome === 'there')) return [];
   if ((await vault.stat(getDestinationMarkerKey(member, hashDestinationUrl(destination), 'begun'))) !== undefined)
     return [];
-  const text = `${destination} had files before ${about}, which the operator may not read: they could be from another vault`;
+  const text = `${destination} had files before ${about}, which the operator may not read: it was not checked whether they are from another vault`;
   return [{ level: 'note', code: 'PLACE_UNCHECKED', about, text }];
 }
 

@@ -43,9 +43,9 @@ describe('the life of a member', () => {
   test('uploads to a bucket that denied access resume only after it passes a new check', () => {
     const refused = [...registered, { what: 'suspend', fault: fault('ACCESS_DENIED') } as const];
     expect(after(...refused)).toMatchObject({ state: 'suspended', checkAsked: at });
-    expect(() => after(...refused, { what: 'resume' })).toThrow('cannot resume');
+    expect(() => after(...refused, { what: 'resume' })).toThrow('`resume` is not possible');
     const still: MemberAction = { what: 'check', report: { at, faults: [fault('OVERWRITABLE')] } };
-    expect(() => after(...refused, still, { what: 'resume' })).toThrow('cannot resume');
+    expect(() => after(...refused, still, { what: 'resume' })).toThrow('`resume` is not possible');
     expect(after(...refused, sound, { what: 'resume' })).toMatchObject({ state: 'active', fault: null });
   });
 
@@ -55,7 +55,7 @@ describe('the life of a member', () => {
     expect(after(...found)).toMatchObject({ state: 'suspended', fault: { name: EMPTIED } });
     for (const looked of [sound, emptied]) {
       expect(after(...found, looked)?.check?.faults.map(({ name }) => name)).toEqual([EMPTIED]);
-      expect(() => after(...found, looked, { what: 'resume' })).toThrow('cannot resume');
+      expect(() => after(...found, looked, { what: 'resume' })).toThrow('`resume` is not possible');
     }
     const [register = sound] = registered;
     expect(after(...found, register, sound)).toMatchObject({ state: 'checked', since: 5, check: { faults: [] } });

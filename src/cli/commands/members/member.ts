@@ -100,7 +100,10 @@ const runFiles: Run<{ chain?: string }> = async (client, { chain }) => {
 
 const runVerify: Run<OwnCopyRequest> = async (client, flags, cli) => {
   const request = { ...flags, trackFiles: createFileProgressTracker(cli) };
-  return toVerifyCommandResult(await verifyOwnCopy(createBaseContext(cli), client, request));
+  const result = await verifyOwnCopy(createBaseContext(cli), client, request);
+  // Only the operator can record a result in the vault, so a member gets no advice on that.
+  const { recorded: _, ...shown } = result;
+  return { ...toVerifyCommandResult(result), text: toVerifyCommandResult(shown).text };
 };
 
 async function toCheckResult(client: Client, requested: own.OwnStatus, wait: boolean) {

@@ -3,7 +3,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { StatusView } from '../../../core/members/api.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { OwnFiles, OwnStatus } from '../../../features/members/client/member.ts';
-import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 import {
   buildCheckRow,
   buildDeliveredRow,
