@@ -152,7 +152,7 @@ function assertMayRegister(existingMember: Member | undefined): void {
   if (existingMember?.state !== 'suspended' || existingMember.fault?.name !== MANUAL_SUSPENSION_FAULT) return;
   throw new ApiRefused(
     'SuspendedByOperator',
-    redactOperatorLogin(existingMember.fault).message,
+    `${existingMember.member} is suspended: ${redactOperatorLogin(existingMember.fault).message}`,
     'Ask the operator: only the operator can end this.',
   );
 }

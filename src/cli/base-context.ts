@@ -3,6 +3,7 @@ import type { BaseContext, CommandOptions } from '../features/shared/context.ts'
 import { resolveUserPath } from '../features/shared/paths.ts';
 import { readUserName } from '../io/system/user.ts';
 import { type CliContext, CONFIG_VARIABLE, DEFAULT_CONFIG } from './command.ts';
+import { LINE_EVERY_MS } from './render/progress.ts';
 
 /**
  * The context of a command that needs neither a config nor a vault. Separate from `context.ts`, so that such a command
@@ -13,13 +14,21 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
   clock: cli.clock,
   signal: cli.signal,
   childEnv: cli.env,
-  report: ({ type, message }) => {
-    if (type === 'warning') cli.warn(message);
-    else if (type === 'progress' || cli.flags.verbose === true) cli.note(message);
-  },
+  report: createReporter(cli),
   resolvePath: (path) => resolveUserPath(cli.cwd, path),
   formatCommand: (argv, options) => formatLedgerholdCommandLine(cli, argv, options),
 });
+
+/** Without `--verbose`, a detail is printed only after a silence, to show that a long command is alive. */
+function createReporter(cli: CliContext): BaseContext['report'] {
+  let printedAt = performance.now();
+  return ({ type, message }) => {
+    if (type === 'detail' && cli.flags.verbose !== true && performance.now() - printedAt < LINE_EVERY_MS) return;
+    printedAt = performance.now();
+    if (type === 'warning') cli.warn(message);
+    else cli.note(message);
+  };
+}
 
 function formatLedgerholdCommandLine(
   { flags: { config, stack }, env }: CliContext,

@@ -3,8 +3,8 @@ import { defineError, getErrorCode } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 
 export const FileUnreadable = defineError('FileUnreadable', 'usage', (file: string, options?: ErrorOptions) => [
-  `${file} cannot be opened: ${describeCause(options?.cause)}`,
-  'Give a file that this user may read.',
+  `${file} cannot be opened`,
+  'Check the path, and that this user may read the file.',
   options,
 ]);
 

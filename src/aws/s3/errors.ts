@@ -11,7 +11,7 @@ interface SdkError extends Error {
 
 const CREDENTIALS_REMEDY =
   'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose), or correct the bucket’s `credentials`.';
-const REGION_REMEDY = 'Write the region of the bucket into the configuration.';
+const REGION_REMEDY = 'Write the region of the bucket into the config.';
 const NETWORK_REMEDY = 'Check the network, the proxy and the endpoint from this machine; then run again.';
 
 const CERTIFICATE_REMEDY =
@@ -24,7 +24,7 @@ const NO_REGION = 'Region is missing';
 
 /** Remedies, by error name or network error code. */
 const remedies: Readonly<Record<string, string>> = {
-  NoSuchBucket: 'Create the bucket, or correct its name and region in the configuration.',
+  NoSuchBucket: 'Create the bucket, or correct its name and region in the config.',
   PermanentRedirect: REGION_REMEDY,
   AuthorizationHeaderMalformed: REGION_REMEDY,
   IllegalLocationConstraintException: REGION_REMEDY,

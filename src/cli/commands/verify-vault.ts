@@ -1,4 +1,5 @@
 import type { VaultAccess } from '../../features/shared/context.ts';
+import { warnIfNotRecorded } from '../../features/shared/recording.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { toVerifyJson, VerifyJson } from '../../features/verify/backups-json.ts';
 import {
@@ -35,6 +36,7 @@ export async function runVerify(cli: CliContext, flags: VerifyFlags, sets: reado
     ...toVerifyRequest(flags, sets),
     trackFiles: createFileProgressTracker(cli),
   });
+  warnIfNotRecorded(ctx, result.recorded);
   return toVerifyCommandResult(result);
 }
 

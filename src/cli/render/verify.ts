@@ -19,7 +19,6 @@ export function formatVerifyResult(result: VerifyResult): string[] {
     ...(result.mode === 'structure' ? [] : formatIntactBackups(sets)),
     ...formatComparedAndRememberedLines(result),
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${text}`),
-    ...(result.recorded?.isRecorded === false ? [`not recorded: ${result.recorded.why}`] : []),
   ];
 }
 

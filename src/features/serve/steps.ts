@@ -136,7 +136,7 @@ async function exportChain(
   signal: AbortSignal,
 ): Promise<RunResult> {
   await warnOfSigningKeyProblems(ctx, node.name);
-  const progress = createChainProgressCallbacks({ note: (line) => logProgress(ctx, `${node.name}: ${line}`) });
+  const progress = createChainProgressCallbacks(ctx, `${node.name}: `);
   try {
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
     const { outcome, manifest, vault } = await runChainBackupLocally(ctx, node, request, {

@@ -9,7 +9,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A line about running work. A warning is shown even if the user has turned progress off. */
 export interface ProgressEvent {
-  /** A `detail` is progress that only `--verbose` prints. */
+  /** A `detail` is progress that a quick command does not print. */
   readonly type: 'progress' | 'detail' | 'warning';
   readonly message: string;
 }

@@ -64,8 +64,12 @@ export async function withRecording<Ctx extends VaultContext, T>(
   try {
     return await work(recording.ctx, recording);
   } finally {
-    const recorded = await recording.finish();
-    if (recorded?.isRecorded === false && base.access.vault === undefined)
-      base.report({ type: 'warning', message: `not recorded: ${recorded.why}` });
+    warnIfNotRecorded(base, await recording.finish());
   }
+}
+
+/** Silent for a vault that is named with `--vault`, where nobody expects a record. */
+export function warnIfNotRecorded({ access, report }: VaultContext, recorded: Recorded | undefined): void {
+  if (recorded?.isRecorded === false && access.vault === undefined)
+    report({ type: 'warning', message: `the result is not recorded in the vault: ${recorded.why}` });
 }

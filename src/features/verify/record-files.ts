@@ -131,7 +131,7 @@ async function verifyRecordFilesByStreaming(
       .then((range) => verifyRecordAgainstBlocks(record, range))
       .catch((error: unknown) => [toBlockFindingOrRethrow(record, error)]);
     verified.push({ record, findings, reader });
-    ctx.report({ type: 'progress', message: `${record.file.name}: blocks verified` });
+    ctx.report({ type: 'detail', message: `${record.file.name}: blocks verified` });
   }
   // Only now, so that the threads need not run dry after each file.
   return verified.map(({ reader, ...file }) => ({ ...file, seals: reader?.getSpans() ?? [] }));

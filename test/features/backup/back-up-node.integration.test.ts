@@ -25,7 +25,7 @@ describe('backUpNode', () => {
     });
     expect(events).toContainEqual({
       type: 'progress',
-      message: 'the validators agreed on block 11; the first to export is 0',
+      message: 'the validators agreed on block 11; backing up from block 0',
     });
     assertMatchesSchema(NodeBackupJson, toNodeBackupJson(first));
 

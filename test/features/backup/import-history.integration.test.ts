@@ -33,7 +33,7 @@ test('importing exported blocks skips non-canonical files with a warning', async
   expect(imported.manifest.value).toMatchObject({ seq: 1, head: { number: 5, hash: hashes[5] } });
   expect(imported).toMatchObject({ records: [{ file: { name: 'blocks.rlp' } }], leftOut: ['fork.rlp'] });
   expect(events).toEqual([
-    { type: 'progress', message: 'blocks.rlp: 6 blocks verified and imported' },
+    { type: 'detail', message: 'blocks.rlp: 6 blocks verified and imported' },
     { type: 'warning', message: expect.stringMatching(/^fork\.rlp is left out/) },
   ]);
   assertMatchesSchema(ImportedHistoryJson, toImportedHistoryJson(imported));

@@ -100,10 +100,7 @@ const runFiles: Run<{ chain?: string }> = async (client, { chain }) => {
 
 const runVerify: Run<OwnCopyRequest> = async (client, flags, cli) => {
   const request = { ...flags, trackFiles: createFileProgressTracker(cli) };
-  const result = await verifyOwnCopy(createBaseContext(cli), client, request);
-  // Only the operator can record a result in the vault, so a member gets no advice on that.
-  const { recorded: _, ...shown } = result;
-  return { ...toVerifyCommandResult(result), text: toVerifyCommandResult(shown).text };
+  return toVerifyCommandResult(await verifyOwnCopy(createBaseContext(cli), client, request));
 };
 
 async function toCheckResult(client: Client, requested: own.OwnStatus, wait: boolean) {

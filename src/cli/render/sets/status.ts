@@ -42,7 +42,10 @@ export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean): 
     ? [[`Network ${result.network}, vault ${result.vault}`], findings, ...sections]
     : [[...findings, ...sections.flat(), ...formatIdleSchedules(assessment), MORE]];
   const paragraphs = body.filter((lines) => lines.length > 0);
-  return [formatVerdict(assessment), ...paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]))];
+  const lacking = result.chains.filter(({ lacksGenesis, recovery }) => lacksGenesis && recovery?.restorable === 'yes');
+  const needs = lacking.map(({ node }) => ` A restore of ${node} also needs its genesis file, which is not backed up.`);
+  const verdict = `${formatVerdict(assessment)}${needs.join('')}`;
+  return [verdict, ...paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]))];
 }
 
 function formatIdleSchedules({ recovery }: NetworkStatus['assessment']): string[] {

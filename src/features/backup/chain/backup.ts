@@ -33,7 +33,7 @@ export async function backUpChain(ctx: Context, node: EthereumNode, request: Bac
   await restartStoppedNodesOrWarn(ctx, clock, warn);
   const keyWarnings = await listSigningKeyWarnings(ctx);
   for (const warning of keyWarnings) warn(warning);
-  const progress = createChainProgressCallbacks({ note: (message) => ctx.report({ type: 'progress', message }) });
+  const progress = createChainProgressCallbacks(ctx);
   return summarizeRun(
     ctx,
     await runChainBackupLocally(ctx, node, request, { clock, signal, warn, ...progress }),
@@ -66,18 +66,19 @@ async function summarizeRun(
 const PROGRESS_INTERVAL_MS = 5_000;
 
 /** Creates the callbacks that turn the events of a chain's run into lines of progress. */
-export function createChainProgressCallbacks({
-  note,
-}: {
-  readonly note: (line: string) => void;
-}): Pick<ChainDeps, 'onStep' | 'onBlocks'> {
+export function createChainProgressCallbacks(
+  { report }: Pick<Context, 'report'>,
+  prefix = '',
+): Pick<ChainDeps, 'onStep' | 'onBlocks'> {
+  const note = (line: string, isDetail = false) =>
+    report({ type: isDetail ? 'detail' : 'progress', message: `${prefix}${line}` });
   let reportedAt = performance.now();
   const onBlocks = ({ start, end }: BlockRange, count: number) => {
     if (performance.now() - reportedAt < PROGRESS_INTERVAL_MS) return;
     reportedAt = performance.now();
     note(`blocks ${start} to ${end}: ${count} of ${end - start + 1} read`);
   };
-  return { onStep: (step) => note(describeChainStep(step)), onBlocks };
+  return { onStep: (step) => note(describeChainStep(step), step.kind === 'stored'), onBlocks };
 }
 
 function describeChainStep(step: ChainProgress): string {
@@ -87,7 +88,8 @@ function describeChainStep(step: ChainProgress): string {
     const action = step.adopted ? 'verified again, from an earlier attempt' : 'verified and stored';
     return `${step.file}: ${formatCount(step.blocks, 'block')} ${action}, ${formatBytes(step.size)}`;
   }
-  const agreed = `the validators agreed on block ${step.end}; the first to export is ${step.start}`;
+  const next = step.start > step.end ? 'it is backed up already' : `backing up from block ${step.start}`;
+  const agreed = `the validators agreed on block ${step.end}; ${next}`;
   if (step.orphaned === 0) return agreed;
   const orphaned = formatCount(step.orphaned, 'file of the history is', 'files of the history are');
   return `${agreed}; ${orphaned} no longer part of the chain`;

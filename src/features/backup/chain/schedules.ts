@@ -53,7 +53,7 @@ export async function setChainSchedule(ctx: Context, request: ChainScheduleReque
   const node = chains.find(({ name }) => name === request.node);
   if (node === undefined) {
     const names = chains.map(({ name }) => name).join(', ') || 'there is none';
-    throw new UsageError(`the configuration has no chain ${request.node}`, `Name one of: ${names}.`);
+    throw new UsageError(`the config has no chain ${request.node}`, `Name one of: ${names}.`);
   }
   if (enabled === undefined && timesADay === undefined) {
     throw new UsageError('no setting is given', 'Give --enable, --disable or --times-a-day.');

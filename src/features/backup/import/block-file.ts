@@ -72,7 +72,7 @@ export async function importBlockFile(
   const written = await readDocument(vault, key, ChainRecord);
   if (written === undefined) throw new Error(`${key} was written, but is missing`);
   const blocks = formatCount(end.block - start.block + 1, 'block');
-  ctx.report({ type: 'progress', message: `${name}: ${blocks} verified and imported` });
+  ctx.report({ type: 'detail', message: `${name}: ${blocks} verified and imported` });
   return written;
 }
 

@@ -13,6 +13,8 @@ import { getNodeAnswer, type NodeAnswer } from './answer.ts';
 export interface ChainStatus extends ChainBackupStatus, NodeAnswer {
   readonly everySeconds: number;
   readonly enabled: boolean;
+  /** A restore needs the genesis file, which the vault never has, and the config names none. */
+  readonly lacksGenesis: boolean;
   /** The last run reached its file limit, and the next one continues it. */
   readonly unfinished: boolean;
   /** The seconds since the recovery point. */
@@ -35,6 +37,7 @@ export async function readChainStatus(
     ...stored,
     ...schedule,
     ...getNodeAnswer(assessment, stored),
+    lacksGenesis: node.restore?.genesis === undefined,
     unfinished: last !== undefined && hasReachedFilesPerRunLimit(last.value),
     rpoSeconds: recoveryPoint === undefined ? undefined : Math.round(getAgeSeconds(recoveryPoint, now)),
   };

@@ -73,7 +73,7 @@ describe('the chain of a consortium', () => {
   test('a chain’s second backup continues from the last block of the first', async () => {
     const first = await cli('backup', '--slot', '2026-11-24T06:00:00Z');
     expect(first.json()).toMatchObject({ code: 'SEALED', node: 'consortium', seq: 1, head: { number: 19 } });
-    expect(first.stderr).toContain('agreed on block 19');
+    expect(first.stderr.trimEnd().split('\n')).toContain('the validators agreed on block 19; backing up from block 0');
     for (const node of nodes) node.setHead(25);
     expect((await cli('backup', '--slot', '2026-11-24T12:00:00Z')).json()).toMatchObject({
       seq: 2,
@@ -254,6 +254,7 @@ describe('the chain of a consortium', () => {
     const again = await cli('serve', '--once');
     expect(again.json()).toMatchObject({ code: 'SERVED' });
     expect(again.stderr).not.toContain('agreed on');
+    expect((await runCli(['status'], { cwd })).stdout).toMatch(/^consortium can be restored.*needs its genesis file/);
     expect((await cli('status')).json()).toMatchObject({
       code: 'ON_TIME',
       chains: [{ files: 3, orphaned: 0, overdue: false, inProgress: null, last: { seq: 1, head: { number: 19 } } }],

@@ -58,7 +58,7 @@ describe('chain verify', () => {
         { file: 'c.rlp.zst', compression: 'zstd', blocks: 10, rules: { qbft: 10 } },
       ],
     });
-    expect(stderr).toContain('reading 3 chain files');
+    expect(stderr).toBe('');
   });
 
   test('chain verify sorts the given files by block number, whatever their names', async () => {
