@@ -13,6 +13,7 @@ export const multichain: Protocol = {
       id: 'state-before-keys',
       lower: { role: 'state', counter: KEY_COUNT },
       upper: { role: 'keys', counter: KEY_COUNT },
+      withinNode: true,
       broken: 'addresses of the copied wallet have no private key in the backup',
     },
   ],

@@ -149,6 +149,8 @@ describe('a lost MultiChain node', () => {
     const { plan: planned } = plan as { plan: { returns: string[]; components: { notes?: string[] }[] } };
     expect(planned.returns.join()).toContain('confirmed transactions, those since the backup too');
     expect(planned.components[0]?.notes).toEqual([expect.stringContaining(`as ${own[0]?.address}`)]);
+    // Steps for the members of a Canton sequencer do not apply to a wallet.
+    expect(await readFile(join(cwd, 'plan.json'), 'utf8')).not.toContain('sequencer');
     const apply = ['restore', 'apply', 'plan.json', ...into];
     expect(await json(...apply, '--dry-run')).toMatchObject({ code: 'PREVIEWED' });
     expect(await json(...apply)).toMatchObject({ code: 'FENCE_MISSING' });
