@@ -73,7 +73,7 @@ async function stop(child: ChildProcess): Promise<void> {
 /** Starts a replica on this machine alone, and at the port that it had before. Resolves to its address and pin. */
 async function startReplica(command: string, port: number): Promise<{ child: ChildProcess; address: string }> {
   const { child, printed } = start('second', `${command} --listen 127.0.0.1:${port}`);
-  while (!printed().includes('It keeps shop')) {
+  while (!printed().includes('It keeps the changes of shop')) {
     if (child.exitCode !== null) throw new Error(printed());
     await Promise.race([once(child.stderr, 'data'), once(child, 'close')]);
   }

@@ -10,6 +10,6 @@ export type TargetAway = InstanceType<typeof TargetAway>;
 
 /** Another server answered, or the pin is wrong. The plugin keeps retrying, so its settings can be corrected live. */
 export const OtherReplica = defineError('OtherReplica', 'external', (address: string) => [
-  `the replica at ${address} has another key than the one in the settings`,
+  `the replica at ${address} has a key that does not match the pin in this node’s settings`,
   'Compare the pin with the one that the replica prints when it starts, and run `ledgerhold lightning setup --replica HOST:PORT=PIN`.',
 ]);

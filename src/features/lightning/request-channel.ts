@@ -56,7 +56,7 @@ export class RequestChannel {
 
   /** Destroys the connection and rejects all pending requests. Returns the error so that the caller can throw it. */
   destroyAndRejectPending(reason: string): TargetAway {
-    this.#closeError ??= new TargetAway(`${this.#name} ${reason}`, 'Check that it runs and can be reached from here.');
+    this.#closeError ??= new TargetAway(`${this.#name} ${reason}`, 'Start the replica, or check the network to it.');
     this.#socket.destroy();
     for (const { reject } of this.#pending.splice(0)) reject(this.#closeError);
     return this.#closeError;

@@ -28,7 +28,7 @@ export const secretCheck: NodeCheck<LightningNode> = {
       const text = `${name}: ${path} is not the secret of the running node ${id}`;
       return [{ level: 'fail', text, remedy: 'Do not stop the node: find its own hsm_secret first.' }];
     }
-    const verified = owner === undefined ? 'only its form could be checked' : `belongs to ${id}`;
+    const verified = owner === undefined ? 'only its format could be checked' : `belongs to ${id}`;
     return [{ level: 'ok', text: `${name}: hsm_secret (${form}), ${verified}` }];
   },
 };
@@ -65,7 +65,7 @@ export const databaseCheck: NodeCheck<LightningNode> = {
     }
     const text = isPluginInSetting('plugin')
       ? `${name}: it would continue without its replica: ${PLUGIN} is set with plugin=, not important-plugin=`
-      : `${name}: its database is not replicated: if its disk fails, every channel is closed`;
+      : `${name}: its database is not replicated: if its disk fails, every channel must be closed`;
     return [{ level: 'warn', text, remedy: 'Run `ledgerhold lightning setup`, and restart the node.' }];
   },
 };
@@ -90,14 +90,14 @@ export const spoolCheck: NodeCheck<LightningNode> = {
       );
     const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(readSpoolFileSizeOrZero));
     const size = sizes.reduce((sum, each) => sum + each, 0);
-    if (size === 0) return [{ level: 'ok', text: `${name}: no change waits for its replica` }];
+    if (size === 0) return [{ level: 'ok', text: `${name}: no changes are waiting to be sent to its replica` }];
     const text = `${name}: it is running without its replica, and ${formatBytes(size)} of changes are only in ${spool}`;
     return [
       {
         level: 'fail',
         alarm: 'REPLICA_FAILING',
         text,
-        remedy: 'Start the replica. Until then, a loss of this folder closes every channel.',
+        remedy: 'Start the replica. If this folder is lost before then, the channels can only be closed.',
       },
     ];
   },
@@ -116,6 +116,6 @@ const buildPluginRemovedFinding = (name: string): CheckFinding => ({
 
 const buildPostgresNotReplicatedWarning = (name: string): CheckFinding => ({
   level: 'warn',
-  text: `${name}: its database is on PostgreSQL, where lightningd tells plugins nothing: Ledgerhold cannot replicate it`,
+  text: `${name}: its database is on PostgreSQL, where lightningd does not report changes to plugins: Ledgerhold cannot replicate it`,
   remedy: 'Let PostgreSQL replicate it synchronously, such as RDS Multi-AZ. Never restore an older state of it.',
 });

@@ -2,7 +2,7 @@ import { defineError } from '../../core/errors.ts';
 
 export const LightningSilent = defineError('LightningSilent', 'external', (socket: string, why: string) => [
   `lightningd does not answer at ${socket}: ${why}`,
-  'Start the node, and run this on its machine as its user. `folder` in the config must be the one of its network.',
+  'Start the node, and run this on its machine as its user. `folder` in the config must be the node’s network folder, such as .lightning/bitcoin.',
 ]);
 
 export const LightningRefuses = defineError('LightningRefuses', 'external', (method: string, why: string) => [
@@ -21,7 +21,7 @@ export const HsmSecretOfOtherNode = defineError(
   'violation',
   (path: string, owner: string, node: string) => [
     `${path} belongs to the node ${owner}, but ${node} is running; nothing was stored`,
-    'Do not stop the node: find its own hsm_secret first. `folder` in the config must be the one of its network.',
+    'Do not stop the node: find its own hsm_secret first. `folder` in the config must be the node’s network folder, such as .lightning/bitcoin.',
   ],
 );
 

@@ -12,7 +12,7 @@ export const lightning: Protocol = {
     read: (role) =>
       convertPositionErrorsToResult(() => {
         throw new WrongDatabase(
-          `a copy of a Core Lightning database is no ${role}: it loses the funds of the channels`,
+          `a copy of a Core Lightning database cannot be used as ${role}: an old one loses the funds of the channels`,
         );
       }),
   },
@@ -26,8 +26,8 @@ export const lightning: Protocol = {
     loses: [
       'every channel: these files only let the peers close them',
       'channels that were opened after the backup, unless their peers close them',
-      'payments that were under way, and the penalty if a peer closes with an old state',
-      'invoices and the list of payments: take them from the shop’s own copy',
+      'payments in flight, and the penalty if a peer closes with an old state',
+      'invoices and the list of payments: take them from your own records',
     ],
     after: [
       'First try `ledgerhold lightning restore`: the newest database keeps the channels open.',
@@ -38,7 +38,7 @@ export const lightning: Protocol = {
     steps: {
       stop: [
         {
-          run: '# stop the old node, and see that it does not start again',
+          run: '# stop the old node, and make sure that it does not start again',
           why: 'two nodes with the same secret make their peers close the channels, or worse',
         },
       ],

@@ -11,7 +11,7 @@ import type { LightningNode } from './schema.ts';
 /** lightningd has no such method: it is older, or the method’s plugin does not run. */
 export const MethodMissing = defineError('MethodMissing', 'external', (method: string) => [
   `lightningd has no method ${method}`,
-  'Update it.',
+  'Update Core Lightning.',
 ]);
 
 /** Calls a method of lightningd, and validates the result against the schema. */

@@ -35,7 +35,7 @@ export function deriveNodeId(bytes: Uint8Array): string | undefined {
 /** Reads which node the secret belongs to. The result reveals nothing else about the secret. */
 export function deriveNodeIdReadingFromSecret(bytes: Uint8Array): Reading {
   if (detectSecretFormat(bytes) === undefined)
-    return { status: 'unknown', reason: `${bytes.length} bytes are no hsm_secret` };
+    return { status: 'unknown', reason: `${bytes.length} bytes are not a valid hsm_secret` };
   return { status: 'known', role: 'hsm-secret', identity: deriveNodeId(bytes) ?? null, counters: [] };
 }
 

@@ -78,7 +78,7 @@ export const walletFolderCheck: NodeCheck<MultiChainNode> = {
 
 const reportWatchOnlyAddresses = (node: string, addressCount: number): CheckFinding => ({
   level: 'ok',
-  text: `${node}: ${addressCount} watch-only addresses: keys elsewhere, not protected`,
+  text: `${node}: the keys of ${formatCount(addressCount, 'watch-only address', 'watch-only addresses')} are kept elsewhere, and not backed up`,
 });
 
 /** A wallet only gains keys and addresses, so one with fewer than the newest set was replaced or is damaged. */
@@ -103,8 +103,7 @@ function compareWalletCountsWithNewestSet(
   if (fresh < 0)
     return [buildWalletShrunkFinding(`${formatCount(addressCount, 'address', 'addresses')}`, addressCount - fresh)];
   if (fresh === 0) return [];
-  const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
-  return [
-    { level: 'warn', text: `${node}: addresses that the newest backup, ${set}, does not have: ${fresh}`, remedy },
-  ];
+  const remedy = `Run \`ledgerhold backup --node ${node}\`. To back up more often, lower \`every\` in the config.`;
+  const text = `${node}: the newest backup, ${set}, lacks ${formatCount(fresh, 'new address', 'new addresses')}`;
+  return [{ level: 'warn', text, remedy }];
 }

@@ -67,7 +67,7 @@ export type KeysDocument = z.infer<typeof KeysDocument>;
 export function parseKeysDocument(bytes: Uint8Array): KeysDocument {
   const parsed = KeysDocument.safeParse(tryParseJson(bytes));
   if (!parsed.success)
-    throw new KeysDamaged(`${parsed.error.issues[0]?.path.join('.') || 'the whole'} is not as written`);
+    throw new KeysDamaged(`${parsed.error.issues[0]?.path.join('.') || 'the file'} has an unexpected format`);
   const { keys, scripts, parameters } = parsed.data;
   const wrong =
     keys.find(({ key, address }) => derivePrivateKeyAddress(key, parameters) !== address) ??

@@ -50,7 +50,7 @@ export const CopiedKeyMissing = defineError(
   'CopiedKeyMissing',
   'violation',
   (node: string, addresses: readonly string[]) => [
-    `the copied wallet.dat of ${node} has keys that the node does not give: those of ${addresses.join(', ')}; no backup was made`,
+    `the copied wallet.dat of ${node} has keys that the node does not export, those of ${addresses.join(', ')}; no backup was made`,
     'Restart the node with -rescan=1 and run this again. Keep the wallet.dat: it may have the only copy of these keys.',
   ],
 );
@@ -80,7 +80,7 @@ export const KeysOfOtherNode = defineError('KeysOfOtherNode', 'refused', (node: 
 ]);
 
 export const OtherChain = defineError('OtherChain', 'refused', (node: string, chain: string) => [
-  `${node} runs another chain than the ${chain} that the keys were backed up from; nothing was imported`,
+  `${node} runs a different chain from the one that the keys were backed up from (${chain}); nothing was imported`,
   'Start a node that is connected to the old network, and name it in the config.',
 ]);
 

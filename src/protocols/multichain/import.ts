@@ -99,7 +99,7 @@ async function listRescannedAddresses(name: string, rpc: WalletRpc): Promise<Rea
   const listed = await listOwnedAndWatchedAddresses(rpc);
   const remaining = listAddressesNeedingRescan(listed).length;
   if (remaining > 0)
-    throw new ImportIncomplete(name, `has not read the chain for ${formatCount(remaining, 'address', 'addresses')}`);
+    throw new ImportIncomplete(name, `has not rescanned for ${formatCount(remaining, 'address', 'addresses')}`);
   return listed;
 }
 

@@ -36,10 +36,10 @@ export const multichain: Protocol = {
       'addresses that were created after the backup, and whatever belongs to them',
       'off-chain items of streams that no peer holds any more',
       'transactions that the old node had sent, and that no peer had received',
-      'runtime parameters: the stored document has them, for you to write into multichain.conf',
+      'runtime parameters: copy them into multichain.conf from `runtime` in the output of `restore --only keys`',
     ],
     returns: [
-      'blocks and confirmed transactions, those since the backup too: the peers have them, and the new node reads them again for every address',
+      'blocks and confirmed transactions, including those since the backup: the new node gets them from its peers',
       'stream items on the chain; and off-chain ones, as long as a peer that has subscribed to their stream has them',
     ],
     identityNote: (identity) =>
@@ -51,16 +51,16 @@ export const multichain: Protocol = {
     steps: {
       stop: [
         {
-          run: '# stop the old node, and see that it does not start again',
+          run: '# stop the old node, and make sure that it does not start again',
           why: 'two nodes with the same keys can spend the same assets twice',
         },
         {
           run: '# start a new node with -paused=4 at the address in the config, and let it catch up with the node that has the longest chain',
-          why: 'with the keys it mines from whatever block it has',
+          why: 'once it has the keys, it would mine on an outdated chain',
         },
         {
           run: '# if no administrator is left to let it connect, start it in a new folder with the key of the old node',
-          why: 'it has the permissions of the old node then, see Without a grant in docs/protocols/multichain.md',
+          why: 'it then has the old node’s permissions; see “Without a grant” in docs/protocols/multichain.md',
         },
       ],
       start: [],

@@ -31,7 +31,7 @@ export function getKeysAwsCaptureSource(node: MultiChainNode): CaptureSource {
 
 /** Returns why a Lambda cannot capture the keys, or undefined if it can. */
 export function explainKeysNotOnAws({ rpc, auth, vpc, walletPassphrase }: MultiChainNode): string | undefined {
-  if (walletPassphrase !== undefined) return 'a stack does not get `walletPassphrase`: keep the wallet unlocked';
+  if (walletPassphrase !== undefined) return '`walletPassphrase` is not supported on AWS: keep the wallet unlocked';
   if (auth.password.secretsManager?.startsWith('arn:') !== true) {
     return '`auth.password` must be a secret in AWS Secrets Manager, named by its ARN';
   }

@@ -23,5 +23,5 @@ export const multichainOrdering: ProtocolOrdering = {
     ['wallet-file', 'keys'],
     ['wallet-dump', 'keys'],
   ],
-  orderReason: 'an address that is created meanwhile has its key in what is read last',
+  orderReason: 'the keys are read last, so that they include any address created during the backup',
 };

@@ -108,7 +108,7 @@ export async function createWalletRpc(
     const [issue] = parsed.error.issues;
     throw new NotMultiChain(
       name,
-      `its answer to ${method} is not as specified: ${issue?.path.join('.') || 'as a whole'}`,
+      `its answer to ${method} has an unexpected format: ${issue?.path.join('.') || 'at the top level'}`,
     );
   }
 

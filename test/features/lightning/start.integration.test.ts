@@ -134,7 +134,7 @@ describe('the check before a start replaces', () => {
     writeDatabase(2, target);
     symlinkSync(target, file);
     const { repair } = await check();
-    expect(repair?.warnings).toEqual([expect.stringContaining('Hear every peer')]);
+    expect(repair?.warnings).toEqual([expect.stringContaining('Hear from every peer')]);
     expect(repair?.kept).toMatch(/wallet\.old-\d{8}T/);
     expect([readVersion(), readVersion(repair?.kept ?? ''), lstatSync(file).isSymbolicLink()]).toEqual([
       STORED,
@@ -279,5 +279,5 @@ test('`lightning snapshot` copies the database before rolling back an unfinished
   let warning = '';
   const report: BaseContext['report'] = ({ message }) => void (warning = message);
   expect(await uploadStoppedNodeDatabase({ ...ctx, report }, { args: [] })).toMatchObject({ version: STORED + 1 });
-  expect(readFileSync(/A copy from before is (\S+)\. Hear every peer/.exec(warning)?.[1] ?? '')).toEqual(bytes);
+  expect(readFileSync(/A copy from before is (\S+)\. Hear from every peer/.exec(warning)?.[1] ?? '')).toEqual(bytes);
 });

@@ -65,7 +65,7 @@ notify: { command: [tee, -a, notices] }
       alarm: 'REPLICA_FAILING',
       node: 'shop',
       state: 'raised',
-      what: expect.stringMatching(/replica at 127\.0\.0\.1:\d+ .*\. alice goes on alone after 60 s/),
+      what: expect.stringMatching(/replica at 127\.0\.0\.1:\d+ .*\. alice continues alone after 60 s/),
     };
     expect(await notices()).toMatchObject([raised]);
     for (const version of [7, 8]) {
@@ -73,7 +73,7 @@ notify: { command: [tee, -a, notices] }
       expect(await notices()).toHaveLength(1);
     }
     expect((await ports.assess()).findings.find(({ id }) => id === 'lightning-replica')?.message).toMatch(
-      /only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/,
+      /only .*alice has the newest changes of alice \(104 B\).* up to a limit of 5\.0 MB$/,
     );
 
     await rm(getSpoolFolder(folder, 'alice'), { recursive: true });

@@ -149,7 +149,7 @@ nodes:
       },
     });
     expect(fresh?.wallet.size).toBe(4);
-    expect((await cli('doctor')).stdout).not.toContain('another node');
+    expect((await cli('doctor')).stdout).not.toContain('another running node');
     expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toMatchObject({
       n: 1,
       to: fresh?.origin,
@@ -201,7 +201,7 @@ nodes:
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
     await using _returned = await startOwner(network, { password, port });
-    expect((await cli('backup', '--slot', 'later')).stderr).toContain('another node that has one of its keys');
+    expect((await cli('backup', '--slot', 'later')).stderr).toContain('another running node both have the private key');
   });
 
   test('a restore continues if a node of another chain has taken the old node’s port', async () => {
@@ -250,7 +250,7 @@ nodes:
     const twin = await started(...network.keys);
     expect((await cli('restore', 'apply', 'plan.json')).stderr).toContain('its mining is paused');
     expect(fresh.answer('getinfo')).toMatchObject({ incomingpaused: false, miningpaused: true });
-    expect((await cli('doctor')).stdout).toContain(`another node that has one of its keys, that of ${key.address}`);
+    expect((await cli('doctor')).stdout).toContain(`another running node both have the private key of ${key.address}`);
     await stop(twin);
   });
 
@@ -327,7 +327,7 @@ nodes:
     await second();
     expect(await applySecond()).toMatchObject({
       code: 'FENCE_MISSING',
-      error: { message: expect.stringContaining(`the node at ${fresh?.origin} has got the same keys`) },
+      error: { message: expect.stringContaining(`the node at ${fresh?.origin} received the same keys`) },
     });
     expect(await applySecond('--fenced')).toMatchObject({ code: 'RESTORED' });
   });

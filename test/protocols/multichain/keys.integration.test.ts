@@ -257,7 +257,9 @@ describe('restoring a wallet’s keys', () => {
     const other = deriveKey(randomBytes(32), network.chain.parameters);
     await using node = await startNode({ chain: network.chain, password });
     node.put({ address: other.address, key: other, label: 'mine' });
-    expect(await putBack(node, bytes)).toMatchObject({ others: '1 other address of this node stays as it is' });
+    expect(await putBack(node, bytes)).toMatchObject({
+      others: '1 address that is not in the backup was left unchanged',
+    });
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 
@@ -297,7 +299,7 @@ describe('restoring a wallet’s keys', () => {
     await using node = await startNode({ chain, password });
     expect(await putBack(node, bytes)).toMatchObject({
       subscriptions: '1 added',
-      missing: expect.stringMatching(/does not know yet \(2\): mail, gold\./),
+      missing: expect.stringMatching(/has not seen yet \(2\): mail, gold\./),
     });
   });
 
@@ -311,8 +313,8 @@ describe('restoring a wallet’s keys', () => {
     network.chain.height = 41;
     await using node = await startNode({ chain: network.chain, password });
     expect(await putBack(node, bytes)).toMatchObject({
-      chain: 'at block 41, 1 after the backup',
-      balances: `of 1 address other than at the backup (block 40), such as ${address}`,
+      chain: 'at block 41; the backup was made at block 40',
+      balances: `changed for 1 address since the backup (block 40), such as ${address}`,
     });
     expect(node.answer('getaddressbalances', address)).toEqual(balance);
   });
@@ -387,7 +389,7 @@ describe('restoring a wallet’s keys', () => {
         createFetchPorts([]),
       ),
     ).toEqual([
-      expect.stringContaining('gets the keys in clear'),
+      expect.stringContaining('stores the keys unencrypted'),
       expect.stringContaining('may exist: it has no peer'),
     ]);
   });

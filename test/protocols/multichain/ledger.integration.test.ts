@@ -91,8 +91,8 @@ describe('a running MultiChain node', () => {
     if (extra === undefined) throw new Error('no key');
     master.put({ address: extra.address, label: '' });
     const { stdout } = await cli('doctor', '--verbose');
-    expect(stdout).toContain('master: addresses that the newest backup, master/1, does not have: 1');
-    expect(stdout).toContain('master: 3 watch-only addresses: keys elsewhere, not protected');
+    expect(stdout).toContain('master: the newest backup, master/1, lacks 1 new address');
+    expect(stdout).toContain('master: the keys of 3 watch-only addresses are kept elsewhere, and not backed up');
     (master.wallet as Map<string, unknown>).delete(extra.address);
   });
 
@@ -147,7 +147,7 @@ describe('a lost MultiChain node', () => {
       plan: { components: [{ component: 'keys', target: { kind: 'node', at: fresh.origin } }, {}, {}] },
     });
     const { plan: planned } = plan as { plan: { returns: string[]; components: { notes?: string[] }[] } };
-    expect(planned.returns.join()).toContain('confirmed transactions, those since the backup too');
+    expect(planned.returns.join()).toContain('confirmed transactions, including those since the backup');
     expect(planned.components[0]?.notes).toEqual([expect.stringContaining(`as ${own[0]?.address}`)]);
     // Steps for the members of a Canton sequencer do not apply to a wallet.
     expect(await readFile(join(cwd, 'plan.json'), 'utf8')).not.toContain('sequencer');
@@ -162,7 +162,7 @@ describe('a lost MultiChain node', () => {
       components: [{ result: { keys: `${own.length} imported, 0 already there`, subscriptions: '3 added' } }],
     });
     expect(holdings(fresh)).toEqual(holdings(master));
-    expect(JSON.stringify(restored)).toContain('as at the backup (block 40)');
+    expect(JSON.stringify(restored)).toMatch(/unchanged for all \d+ addresses since the backup \(block 40\)/);
 
     const again = await json(...apply, '--fenced');
     expect(again).toMatchObject({ components: [{ result: { keys: `0 imported, ${own.length} already there` } }] });

@@ -80,10 +80,7 @@ nodes:
     expect(await sync()).toMatchObject({ addresses: 15, copied: { keys: 0, others: 0 } });
 
     const { stdout, exit } = await cli('multichain', 'sync-standby', '--node', 'master');
-    expect([exit, stdout]).toEqual([
-      0,
-      expect.stringContaining('the standby of master has all 15 addresses of master'),
-    ]);
+    expect([exit, stdout]).toEqual([0, expect.stringContaining('In sync: the standby of master has all 15 addresses')]);
     const find = createSecretFinder(new Map(network.keys.map(({ text }) => [text, text])));
     expect((await readAll(cwd)).flatMap(({ bytes }) => find(bytes))).toEqual([]);
     expect(find(Buffer.from(stdout))).toEqual([]);
@@ -151,7 +148,7 @@ nodes:
     await config(`, standby: { rpc: '${standby.origin}', ${auth} }, walletPassphrase: { env: RPC_PASSWORD }`);
     expect(await sync()).toMatchObject({
       code: 'IN_SYNC',
-      warnings: expect.arrayContaining([expect.stringContaining('gets the keys in clear')]),
+      warnings: expect.arrayContaining([expect.stringContaining('stores the keys unencrypted')]),
     });
   });
 

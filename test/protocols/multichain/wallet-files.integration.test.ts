@@ -102,5 +102,7 @@ describe('backing up the node’s own wallet export', () => {
 
 test('a backup of an encrypted wallet gets a warning, not an error, if the wallet folder is missing', () => {
   const node = { name: 'main', walletFolder: join(tmpdir(), 'ledgerhold-missing', 'wallet') } as MultiChainNode;
-  expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([expect.stringContaining('written unencrypted')]);
+  expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([
+    expect.stringContaining('writes its keys unencrypted'),
+  ]);
 });

@@ -257,7 +257,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await operator.follow('new', restored);
       const node = await start('new');
       // The operator wants to close, and does so unless the steps say otherwise.
-      const mustWait = restored.stdout.includes('Hear every peer before any close');
+      const mustWait = restored.stdout.includes('Hear from every peer before you close any channel');
       if (!mustWait) await node.forceClose();
       await network.peer.start();
       if (mustWait) {
@@ -309,7 +309,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       const { version } = await operator.query('old', 'status');
       for (let invoices = 0; invoices < Number(version); invoices += 1) await other.createInvoice(1);
       await other.stop();
-      const otherNode = `the replica keeps the node ${old.id}`;
+      const otherNode = `the replica stores the node ${old.id}`;
       expect((await operator.run('other', 'snapshot')).stderr).toContain(otherNode);
       const getConfigPath = (machine: string) => join(operator.dir(machine), 'regtest/config');
       appendFileSync(getConfigPath('other'), readFileSync(getConfigPath('old')));

@@ -132,7 +132,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
       const peers = await lab.call<{ handshake: string }[]>(replica, 'getpeerinfo');
       return peers.some(({ handshake }) => handshake === lab.treasury);
     });
-    const twin = expect.stringContaining(`another node that has one of its keys, that of ${lab.treasury}`);
+    const twin = expect.stringContaining(`another running node both have the private key of ${lab.treasury}`);
     expect(await lab.backUp()).toMatchObject({ ...SEALED, warnings: expect.arrayContaining([twin]) });
   },
 
@@ -212,7 +212,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.driver.stop(master, 'SIGKILL');
     await lab.configure(replica);
     const restored = await lab.restore();
-    expect(restored).toMatchObject({ exit: 0, stderr: expect.stringContaining('gets the keys in clear') });
+    expect(restored).toMatchObject({ exit: 0, stderr: expect.stringContaining('stores the keys unencrypted') });
     await lab.follow(replica, restored.stdout, 'resume');
     await lab.expectNothingLost(replica);
   },
@@ -251,7 +251,7 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await lab.pay(master, 45);
     await lab.configure(master, { peers: [await lab.describe(replica)] });
     expect((await lab.ledgerhold('doctor', '--verbose')).stdout).toContain(
-      'no node of the config subscribes to: in orders',
+      'no other configured node subscribes to: orders',
     );
     expect(await lab.backUp()).toMatchObject(SEALED);
 
@@ -283,7 +283,9 @@ async function followExample(lab: Lab): Promise<void> {
   await there.run(onStandby);
   await lab.catchUp(standby, master);
   const ports = `sed -i 's/:6446/:${master.rpcPort}/; s/:6450/:${standby.rpcPort}/' ledgerhold.yaml`;
-  expect(await here.run([setUp, ports, backUp, sync].join('\n'))).toContain('has all 2 addresses of master');
+  expect(await here.run([setUp, ports, backUp, sync].join('\n'))).toContain(
+    'In sync: the standby of master has all 2 addresses',
+  );
   await lab.pay(master, 55);
   await lab.confirm(standby);
 

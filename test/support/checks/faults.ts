@@ -369,13 +369,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       const { start, extend } = await backUpMultiChain(site);
       await extend(`replaces: { rpc: '${(await start()).origin}', ${AUTH} }`);
     },
-    message: /another node that has one of its keys/,
+    message: /another running node both have the private key/,
     alarm: 'CHECK_FAILED',
   },
   'multichain-peers': { cause: backUpMultiChain, message: /no peer/ },
   'multichain-mining': {
     cause: async (site) => (await backUpMultiChain(site)).master.answer('pause', 'incoming'),
-    message: /takes no blocks/,
+    message: /accepts no blocks/,
   },
   'multichain-wallet': {
     cause: async (site) => {

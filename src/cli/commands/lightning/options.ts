@@ -4,11 +4,11 @@ export const LIGHTNINGD_ARGUMENTS = ['[lightningd...]', 'after `--`: the argumen
 
 export function parsePositive(optionValue: string): number {
   const number = Number(optionValue);
-  if (!(number > 0)) throw new InvalidArgumentError('it is a number greater than 0.');
+  if (!(number > 0)) throw new InvalidArgumentError('it must be a number greater than 0.');
   return number;
 }
 
 export function parseWholeSeconds(text: string): number {
-  if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('it is a number of seconds.');
+  if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('it must be a number of seconds.');
   return Number(text);
 }

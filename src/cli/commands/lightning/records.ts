@@ -12,7 +12,7 @@ export function defineExportRecordsCommand(command: Command, act: HandlerFactory
     .requiredOption('--node <name>', 'the node’s name on the replica')
     .requiredOption('--vault <url>', 'the vault that `ship` writes to')
     .requiredOption(...IDENTITY_OPTION)
-    .requiredOption('--to <file>', 'the new file, for sqlite3')
+    .requiredOption('--to <file>', 'the SQLite file to create')
     .action(act(runExportRecords));
 }
 

@@ -9,14 +9,14 @@ type PinsByNode = ReadonlyMap<string, readonly string[]>;
 export function defineReplica(command: Command, act: HandlerFactory): void {
   command
     .description('store every change to the nodes’ databases on this machine, until stopped')
-    .option('--node <name=pin>', 'a node and its key’s pin, from `lightning setup`; once for each key', collectNodePin)
+    .option('--node <name=pin>', 'a node and its key fingerprint, from `lightning setup`; repeatable', collectNodePin)
     .option(
       '--reference <name=port>',
-      'a node with the reference `backup` plugin: it finds the replica at socket:127.0.0.1:PORT, by an SSH tunnel',
+      'a node that uses Core Lightning’s own `backup` plugin, through an SSH tunnel to 127.0.0.1:PORT',
       collectReferencePort,
     )
     .addOption(
-      new Option('--listen <host:port>', 'the address for the nodes')
+      new Option('--listen <host:port>', 'the address that nodes connect to')
         .argParser(parseListenAddress)
         .default({ port: 9740 }, 'port 9740 on every address'),
     )
@@ -24,7 +24,7 @@ export function defineReplica(command: Command, act: HandlerFactory): void {
     .option('--compact-at <megabytes>', 'snapshot a node’s database after this much change', parsePositive, 256)
     .option('--verify-every <hours>', 'how often to rebuild and check each database', parsePositive, 24)
     .option('--vault <url>', 'for a node without a second machine: each change waits until this vault has it, too')
-    .option('--recipient <age1...>', 'with --vault: age recipients that can read it')
+    .option('--recipient <age1...>', 'with --vault: age public keys to encrypt the changes for')
     .option('--identity <file>', 'with --vault, on a new machine: the age identity that decrypts the vault')
     .action(act<ReplicaRequest>((cli, request) => runReplica(createBaseContext(cli), request)));
 }
@@ -33,7 +33,7 @@ function collectNodePin(text: string, previous: PinsByNode = new Map()): PinsByN
   // The name is also used as a folder name.
   const [, name, pin] = /^([a-z0-9][\w.-]{0,63})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (name === undefined || pin === undefined)
-    throw new InvalidArgumentError('it is NAME=PIN: letters, digits, ., - or _, and the 64 digits of the pin.');
+    throw new InvalidArgumentError('it must be NAME=PIN, as `ledgerhold lightning setup` prints it on the node.');
   return new Map([...previous, [name, [...(previous.get(name) ?? []), pin.toLowerCase()]]]);
 }
 
@@ -42,12 +42,12 @@ function collectReferencePort(
   previous: ReadonlyMap<string, number> = new Map(),
 ): ReadonlyMap<string, number> {
   const [, name, port] = /^([a-z0-9][\w.-]{0,63})=(\d{1,5})$/i.exec(text) ?? [];
-  if (name === undefined || Number(port) > 65535) throw new InvalidArgumentError('it is NAME=PORT.');
+  if (name === undefined || Number(port) > 65535) throw new InvalidArgumentError('it must be NAME=PORT.');
   return new Map([...previous, [name, Number(port)]]);
 }
 
 function parseListenAddress(text: string): ReplicaRequest['listen'] {
   const [, host, port] = /^\[?(.+?)\]?:(\d{1,5})$/.exec(text) ?? [];
-  if (host === undefined || Number(port) > 65535) throw new InvalidArgumentError('it is HOST:PORT.');
+  if (host === undefined || Number(port) > 65535) throw new InvalidArgumentError('it must be HOST:PORT.');
   return { host, port: Number(port) };
 }

@@ -15,7 +15,7 @@ export function defineSetup(command: Command, act: HandlerFactory): void {
     .option('--replica <host:port=pin>', 'the replica’s address and pin, as it prints them', parseReplicaAddressAndPin)
     .option(
       '--alone-after <seconds>',
-      'continue without the replica after this; 0: always wait (default)',
+      'how long the node waits for an unreachable replica before it continues alone (default: 0, always wait)',
       parseWholeSeconds,
     )
     .argument(...LIGHTNINGD_ARGUMENTS)
@@ -36,6 +36,6 @@ async function runPluginSetup(cli: CliContext, flags: Flags, args: readonly stri
 function parseReplicaAddressAndPin(text: string, previous: Flags['replica']): Flags['replica'] {
   if (previous !== undefined) throw new InvalidArgumentError('a node has one replica, so give it once.');
   const [, host = '', port, pin = ''] = /^\[?(.+?)\]?:(\d{1,5})=([0-9a-f]{64})$/i.exec(text) ?? [];
-  if (host === '') throw new InvalidArgumentError('it is HOST:PORT=PIN, as the replica prints it.');
+  if (host === '') throw new InvalidArgumentError('it must be HOST:PORT=PIN, as the replica prints it.');
   return { host, port: Number(port), pin: pin.toLowerCase() };
 }

@@ -11,10 +11,10 @@ export function defineShip(command: Command, act: HandlerFactory): void {
     .description('copy the changes of a replica on this machine to a vault, until stopped')
     .requiredOption('--node <name>', 'the node’s name on the replica')
     .requiredOption('--vault <url>', 'a path, s3://bucket/prefix, gs://… or azure://…')
-    .requiredOption('--recipient <age1...>', 'age recipients that can read it')
+    .requiredOption('--recipient <age1...>', 'age public keys to encrypt the changes for')
     .option('--folder <path>', 'the replica’s folder', 'lightning-replica')
-    .option('--every <seconds>', 'the time between shipments', parseIntervalSeconds, 60)
-    .option('--check-every <hours>', 'how often to re-read the vault: new entries, and some others', parsePositive, 24)
+    .option('--every <seconds>', 'how often to copy new changes', parseIntervalSeconds, 60)
+    .option('--check-every <hours>', 'how often to verify the vault: new files, and some older ones', parsePositive, 24)
     .option('--once', 'exit as soon as the vault has everything')
     .action(act(runShipToVault));
 }
@@ -27,6 +27,6 @@ async function runShipToVault(cli: CliContext, request: ShipRequest): Promise<Co
 
 function parseIntervalSeconds(text: string): number {
   const number = Number(text);
-  if (!(number >= 1 && number <= 86_400)) throw new InvalidArgumentError('it is a number of seconds, from 1 to 86400.');
+  if (!(number >= 1 && number <= 86_400)) throw new InvalidArgumentError('it must be from 1 to 86400 seconds.');
   return number;
 }

@@ -8,7 +8,7 @@ import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 
 export function defineSnapshot(command: Command, act: HandlerFactory): void {
   command
-    .description('send the stopped node’s database to the replica: at the start, or after changes without the plugin')
+    .description('send the stopped node’s database to the replica: at setup, or after it ran without the plugin')
     .argument(...LIGHTNINGD_ARGUMENTS)
     .action(act(runUploadSnapshot));
 }
@@ -20,6 +20,6 @@ async function runUploadSnapshot(cli: CliContext, _: object, args: readonly stri
     code: 'STORED',
     data: toSnapshotJson(result),
     schema: SnapshotJson,
-    text: formatSnapshotUploadedMessage(result),
+    text: formatSnapshotUploadedMessage(result, args),
   };
 }

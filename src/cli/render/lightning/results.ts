@@ -8,7 +8,7 @@ import type { ShipResult } from '../../../features/lightning/use-cases/ship.ts';
 import type { UploadedSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
 
 export const formatSetupNextSteps = ({ file, steps }: PluginSetup): string[] => [
-  `Wrote ${file}. What is left to do:`,
+  `Wrote ${file}. Next steps:`,
   ...steps.flatMap(([step, ...lines], index) => [`${index + 1}. ${step}`, ...lines.map((line) => `     ${line}`)]),
 ];
 
@@ -16,20 +16,20 @@ export function formatStartCheck({ status, problems, open, hasSpool, repair }: S
   const unchecked = open.map((each) => `Not checked: ${each}.`);
   if (status === 'UNGUARDED')
     return ['Do not start lightningd:', ...problems.map((each) => `  ${each}.`), ...unchecked];
-  const spool = hasSpool ? ', or goes to the spool' : '';
-  const verdict = `lightningd can start: each change of its database is replicated before it counts${spool}.`;
+  const spool = hasSpool ? ' or the local spool' : '';
+  const verdict = `lightningd can start: each database change will be stored on the replica${spool} before the node continues.`;
   return [verdict, ...(repair === undefined ? [] : formatRepair(repair)), ...unchecked];
 }
 
 const formatRepair = ({ file, reason, version, kept, warnings }: NonNullable<StartCheck['repair']>): string[] => [
   `Restored ${file} to version ${version}: ${reason}.`,
-  ...(kept === null ? [] : [`It is kept as ${kept}. Never start lightningd with it.`]),
+  ...(kept === null ? [] : [`The old file is kept as ${kept}. Never start lightningd with it.`]),
   ...warnings,
 ];
 
-export const formatSnapshotUploadedMessage = ({ file, version }: UploadedSnapshot): string[] => [
-  `The replica has ${file}, version ${version}.`,
-  'Start lightningd: each change goes there first.',
+export const formatSnapshotUploadedMessage = ({ file, version }: UploadedSnapshot, args: readonly string[]) => [
+  `Sent ${file} to the replica: version ${version}.`,
+  `Run \`ledgerhold lightning check${formatLightningdArgsSuffix(args)}\`: it says whether lightningd can start.`,
 ];
 
 export function formatShipResult(result: ShipResult): string[] {
@@ -40,8 +40,8 @@ export function formatShipResult(result: ShipResult): string[] {
       '  → Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
     ];
   }
-  if (version === null) return [`The replica has no change of ${node} yet`];
-  return [`${result.vault} has version ${version} of ${node}`];
+  if (version === null) return [`Nothing to ship: the replica has no change of ${node} yet.`];
+  return [`The vault is up to date: ${result.vault} has version ${version} of ${node}.`];
 }
 
 export function formatDatabaseRestore(result: DatabaseRestore, lightningdArgs: readonly string[]): readonly string[] {
@@ -56,7 +56,7 @@ export function formatDatabaseRestore(result: DatabaseRestore, lightningdArgs: r
   }
   const { file, node, nodeId, version, sha256, isStopped, warnings, steps } = result;
   return [
-    `${file} is the newest database of ${node}: version ${version}${isStopped ? '' : ', as far as the replica knows'}`,
+    `Restored ${file}. It is the newest database of ${node}: version ${version}${isStopped ? '' : ', as far as the replica knows'}.`,
     `  SHA-256 ${sha256}`,
     ...(nodeId === null ? [] : [`  node id ${nodeId}`]),
     ...warnings,
@@ -66,7 +66,7 @@ export function formatDatabaseRestore(result: DatabaseRestore, lightningdArgs: r
 }
 
 export const formatRecordsExportedMessage = ({ file, version, at }: ExportedRecords): string[] => [
-  `${file} is for reading only: version ${version}, shipped at ${at}. The node may have made later changes.`,
+  `Wrote ${file}, for reading only: version ${version}, shipped at ${at}. The node may have made later changes.`,
   `Each table name has the prefix ${OLD_TABLE_PREFIX}, so that lightningd cannot use it. For example:`,
   `  sqlite3 ${file} "SELECT * FROM ${OLD_TABLE_PREFIX}invoices"`,
 ];

@@ -1,36 +1,47 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
-import type { ReplicaStatus, VaultCheck } from '../../../features/lightning/ports.ts';
+import type { ReplicaStatus } from '../../../features/lightning/ports.ts';
+import { formatLightningdArgsSuffix } from '../../../features/lightning/use-cases/local-node.ts';
 import type { ReplicaHealth } from '../../../features/lightning/use-cases/status.ts';
 
-export const formatReplicaHealth = (health: ReplicaHealth): string[] => [
-  ...(health.status === 'FAULT' ? [`ALARM: ${health.fault.what}`, `  → ${health.fault.remedy}`] : []),
-  ...formatReplicaStatusLines(health.replica),
+export const formatReplicaHealth = (health: ReplicaHealth, lightningdArgs: readonly string[]): string[] => [
+  ...formatVerdict(health, `\`ledgerhold lightning check${formatLightningdArgsSuffix(lightningdArgs)}\``),
+  ...formatRecentActivity(health.replica),
 ];
 
-function* formatVaultCheck({ url, checkedAt, damage }: VaultCheck): Generator<string> {
-  yield `  vault          ${url}, last read again ${checkedAt}`;
-  if (damage?.mendedAt !== undefined)
-    yield `  last damage    ${damage.entries.join('; ')}. Everything was shipped again ${damage.mendedAt}. Find out who can write to the vault.`;
+function formatVerdict(health: ReplicaHealth, checkCommand: string): string[] {
+  const { node, version, newerVersion } = health.replica;
+  switch (health.status) {
+    case 'IN_STEP':
+      return [`The replica has every change of ${node}: version ${version}.`];
+    case 'NOTHING_YET':
+      return [`The replica has no change of ${node} yet.`, `  → Run ${checkCommand}, and do what it says.`];
+    case 'NODE_AWAY':
+      return [
+        `${node} is not connected to its replica, which has version ${version}. The node is stopped, waiting, or running without the plugin.`,
+        `  → If lightningd is running and does not connect, stop it, and run ${checkCommand}.`,
+      ];
+    case 'FAULT':
+      return [
+        `ALARM: ${health.fault.what}`,
+        `  → ${health.fault.remedy}`,
+        `  version        ${version ?? 'none yet'}${newerVersion === undefined ? '' : `, but the node has reached ${newerVersion}`}`,
+      ];
+  }
 }
 
-function describeReplicaLag({ connected, newerVersion }: ReplicaStatus): string {
-  if (newerVersion !== undefined) return `the replica is missing the changes up to version ${newerVersion}`;
-  return connected
-    ? 'none: the node waits for each change'
-    : 'unknown: the node is not connected. It is stopped, waits, or runs without the plugin';
-}
-
-function* formatReplicaStatusLines(status: ReplicaStatus): Generator<string> {
-  const { node, version, changedAt, perWrite, logSize, snapshotSize, compactedAt, verifiedAt, vault } = status;
-  yield version === undefined ? `${node}: the replica has no change yet` : `${node}: version ${version}`;
-  yield `  lag            ${describeReplicaLag(status)}`;
-  yield `  last change    ${changedAt ?? 'none yet'}`;
+function* formatRecentActivity({ changedAt, perWrite, verifiedAt, vault }: ReplicaStatus): Generator<string> {
+  if (changedAt !== undefined) yield `  last change    ${changedAt}`;
   if (perWrite !== undefined)
-    yield `  per change     ${formatLatency(perWrite.p50)} (p50), ${formatLatency(perWrite.p99)} (p99)`;
-  yield `  log            ${formatBytes(logSize)}, and a snapshot of ${formatBytes(snapshotSize)}`;
-  yield `  last snapshot  ${compactedAt ?? 'none yet'}`;
-  yield `  last rebuild   ${verifiedAt === undefined ? 'none yet' : `${verifiedAt}, OK`}`;
-  if (vault !== undefined) yield* formatVaultCheck(vault);
+    yield `  time to store  ${formatLatency(perWrite.p50)} per change (median), ${formatLatency(perWrite.p99)} (99th percentile)`;
+  yield `  last verified  ${verifiedAt ?? 'not yet'}`;
+  if (vault !== undefined) yield `  vault          ${vault.url}, last checked ${vault.checkedAt}`;
+  if (vault?.damage?.mendedAt !== undefined)
+    yield `  last damage    ${vault.damage.entries.join('; ')}. Everything was shipped again ${vault.damage.mendedAt}. Find out who can write to the vault.`;
 }
+
+export const formatReplicaDetails = ({ logSize, snapshotSize, compactedAt }: ReplicaStatus): string[] => [
+  `  on disk        a snapshot of ${formatBytes(snapshotSize)}, and ${formatBytes(logSize)} of changes`,
+  `  last snapshot  ${compactedAt ?? 'none yet'}`,
+];
 
 const formatLatency = (milliseconds: number): string => `${milliseconds.toFixed(2)} ms`;

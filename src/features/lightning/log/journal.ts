@@ -104,7 +104,7 @@ export class WriteJournal {
       } catch (error) {
         this.#hasFailed = true;
         const unavailable = new TargetAway(
-          `${this.folder} cannot store a write: ${getErrorMessage(error)}`,
+          `${this.folder} cannot store a change: ${getErrorMessage(error)}`,
           'Check the disk and its space.',
         );
         for (const { reject } of entries) reject(unavailable);

@@ -15,7 +15,7 @@ export function startNewLogFromDatabase(folder: string, database: string, versio
   if (acknowledged.version !== undefined && getVersionDelta(acknowledged.version, version) < 0)
     throw new WriteRefused(
       `this database has version ${version}, but the replica has acknowledged version ${acknowledged.version}`,
-      'Do not start it before `ledgerhold lightning check` has brought it up to date. If the replica cannot give that version, replace the replica, and close no channel before its peer has answered.',
+      'Do not start it before `ledgerhold lightning check` has brought it up to date. If the replica cannot provide that version, replace the replica, and close no channel before its peer has answered.',
     );
   const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
   const number = Math.max(snapshot?.number ?? 0, acknowledged.number, ...logs) + 1;

@@ -34,12 +34,13 @@ export const SettingsUnusable = defineError(
   'SettingsUnusable',
   'usage',
   (file: string, reason: string, remedy: string) => [
-    `the settings of the plugin, ${file}, cannot be used: ${reason}`,
+    `the plugin’s settings in ${file} cannot be used: ${reason}`,
     remedy,
   ],
 );
 
-const SETUP_REMEDY = 'Run `ledgerhold lightning setup` as the user of lightningd.';
+const SETUP_REMEDY =
+  'Run `ledgerhold lightning setup` as the user of lightningd. If you have, give the arguments of lightningd after `--`.';
 
 /** `setup` reuses the node's key from the existing file, so it cannot overwrite a file that it cannot parse. */
 const CORRECT_FILE_REMEDY =
@@ -49,8 +50,8 @@ const CORRECT_FILE_REMEDY =
 export const createNoReplicaError = (folder: string): LedgerholdError =>
   new SettingsUnusable(
     join(folder, SETTINGS_FILE),
-    'they name no replica yet, with `--replica HOST:PORT=PIN`',
-    SETUP_REMEDY,
+    'they name no replica yet',
+    'Run `ledgerhold lightning setup --replica HOST:PORT=PIN`, with the address and pin that the replica prints.',
   );
 
 /** Rejects with `SettingsUnusable` if the settings are invalid or missing. */

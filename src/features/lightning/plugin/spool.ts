@@ -313,6 +313,6 @@ const createSpoolError = (folder: string, cause: unknown): TargetAway =>
     `the spool ${folder} cannot be used: ${getErrorMessage(cause)}`,
     cause instanceof LogDamaged
       ? 'The node’s own database is intact: stop lightningd, run `ledgerhold lightning snapshot`, remove this folder, and start it again.'
-      : 'Check that its disk is there, and has space.',
+      : 'Check that its disk is mounted and has free space.',
     { cause },
   );

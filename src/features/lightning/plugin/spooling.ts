@@ -140,7 +140,7 @@ export class Spooling {
 const createOlderThanVaultError = (sentVersion: number, vaultVersion: number): WriteRefused =>
   new WriteRefused(
     `the node's database is older than the vault's: it sends version ${sentVersion}, and ${vaultVersion} is stored. The replica was rolled back, too`,
-    'Never start this node with this database. `ledgerhold lightning restore --vault URL` says what is left.',
+    'Never start this node with this database. `ledgerhold lightning restore --vault URL` says what can be recovered.',
   );
 
 /** Sends the replica the records that it is missing, in order. Resending a record is harmless. */

@@ -62,7 +62,7 @@ const MAX_REQUEST_BYTES = (MAX_FRAME_BYTES / 16) * 15;
 
 /** The message for a change too large to replicate. An upgrade of lightningd can write millions of rows at once. */
 const describeOversizedChange = (sizeBytes: number): string =>
-  `a change of ${formatBytes(sizeBytes)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
+  `a change of ${formatBytes(sizeBytes)} is too large for the replica, so lightningd exits without committing it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
 
 /**
  * Relays messages between lightningd and a worker. Holds each write until the worker has answered it, and resends it to
@@ -112,7 +112,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     if (isFinished) return;
     const delay = failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, 100 * 2 ** failures);
     failures += 1;
-    const resendNote = pending.length === 0 ? '' : '; the write that it had is sent again';
+    const resendNote = pending.length === 0 ? '' : '; the pending change is sent again';
     sendToLightningd(
       serializeLogMessage(
         'warn',

@@ -58,7 +58,7 @@ export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOp
 function parseDbWriteParams(params: unknown): AnyWrite {
   const { data_version: version, writes } = (params ?? {}) as { data_version?: unknown; writes?: unknown };
   if (typeof version !== 'number' || version !== version >>> 0 || !(Buffer.isBuffer(writes) || isStringArray(writes))) {
-    throw new WriteRefused('lightningd sends changes in a form that is not known here', 'Install a newer Ledgerhold.');
+    throw new WriteRefused('lightningd sends changes in an unknown format', 'Install a newer Ledgerhold.');
   }
   if (writes.length === 0) {
     throw new WriteRefused(

@@ -21,7 +21,7 @@ export interface WriteForwarderPorts extends Pick<ConnectionPorts, 'pause'> {
 }
 
 const LOST_REPLICA_HINT =
-  'If the replica is lost for good: end lightningd with SIGTERM (`lightning-cli stop` hangs), start another replica, name it with `ledgerhold lightning setup`, and run `ledgerhold lightning snapshot`.';
+  'If the replica is lost for good: stop lightningd with SIGTERM (`lightning-cli stop` hangs), start another replica, name it with `ledgerhold lightning setup`, and run `ledgerhold lightning snapshot`.';
 
 const FIRST_WRITE_HINT =
   'After a start it always waits, because only the replica knows whether this database is the newest: the spool is used from the next change on.';

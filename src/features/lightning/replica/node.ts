@@ -163,7 +163,7 @@ export class ReplicatedNode {
 
   async rebuildAndOpenDatabase(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
     if (this.newest === undefined)
-      throw new TargetAway(`the replica has no writes of ${this.name}`, 'Start the node with the plugin first.');
+      throw new TargetAway(`the replica has no changes of ${this.name}`, 'Start the node with the plugin first.');
     this.#assertLogNotBehindNode();
     return this.maintenance.rebuildAndOpenDatabase();
   }
@@ -281,7 +281,7 @@ export class ReplicatedNode {
     if (newerVersion === undefined || getVersionDelta(version, newerVersion) <= 0) return;
     throw new WriteRefused(
       `this database is old: it has version ${version}, and ${this.name} has reached version ${newerVersion}`,
-      'Never start a node with it. Find the newest database, and run `ledgerhold lightning snapshot` with it. If that is lost, `ledgerhold lightning restore` says what is left.',
+      'Never start a node with it. Find the newest database, and run `ledgerhold lightning snapshot` with it. If that is lost, `ledgerhold lightning restore` says what can be recovered.',
     );
   }
 

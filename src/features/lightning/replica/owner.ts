@@ -38,7 +38,7 @@ export function assertSameNode(
 ): void {
   if (storedNodeId === undefined || storedNodeId === offeredNodeId) return;
   throw new WriteRefused(
-    `the replica keeps the node ${storedNodeId} as ${nodeName}, and this database belongs to ${offeredNodeId ?? 'no node yet'}`,
+    `the replica stores the node ${storedNodeId} as ${nodeName}, and this database belongs to ${offeredNodeId ?? 'no node yet'}`,
     'Give this node a name of its own with `ledgerhold lightning setup --node NAME`, and start the replica with that name, too.',
   );
 }

@@ -136,7 +136,7 @@ export class WriterSession implements Writer {
         this.#node.validateAndAdoptLease(this.#lease);
         return this.#transfer.storeChunkOrFinishUpload(body);
       default:
-        throw new TargetAway(`this replica does not know requests of kind ${kind}`, 'Update it.');
+        throw new TargetAway(`this replica does not know requests of kind ${kind}`, 'Update the replica.');
     }
   }
 

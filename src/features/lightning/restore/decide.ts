@@ -46,7 +46,7 @@ export function decideIfNewestStateRestorable(
   if (replica === undefined) {
     const why = sourcesDeclaredLost.includes('replica')
       ? 'the replica is lost'
-      : 'the replica has no write of this node';
+      : 'the replica has no change of this node';
     return { kind: 'gone', why };
   }
   const spool = known.find((each) => each.place === 'spool');

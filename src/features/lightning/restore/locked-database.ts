@@ -4,7 +4,7 @@ import { defineError, getErrorMessage } from '../../../core/errors.ts';
 import { isNodeRunning } from '../node-running.ts';
 
 export const NodeRuns = defineError('NodeRuns', 'refused', (folder: string) => [
-  `lightningd runs in ${folder}, and may change its database at any time`,
+  `lightningd is running in ${folder}, and may change its database at any time`,
   'Stop it with `lightning-cli stop`, then run this again.',
 ]);
 

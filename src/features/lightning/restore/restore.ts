@@ -210,5 +210,5 @@ export const DatabaseExists = defineError('DatabaseExists', 'refused', (path: st
 
 export const OlderState = defineError('OlderState', 'violation', (version: number, minVersion: number) => [
   `the replica has rebuilt version ${version}, but has acknowledged ${minVersion}; nothing was restored`,
-  'Start no node with what it has. Keep its folder, and report this.',
+  'Do not start a node from this replica’s data. Keep its folder, and report this as a bug.',
 ]);

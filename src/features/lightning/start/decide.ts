@@ -16,8 +16,9 @@ export type StartDecision =
   /** `reached`: a version that the replica lacks. It must learn of it, so that it restores no older one. */
   | { readonly kind: 'refuse'; readonly problem: string; readonly reached?: number };
 
-const SNAPSHOT_STEP = 'give it the whole database with `ledgerhold lightning snapshot`';
-const LOST_STEP = 'If no better database exists, move it away: `ledgerhold lightning restore` then says what is left';
+const SNAPSHOT_STEP = 'send the database to the replica with `ledgerhold lightning snapshot`';
+const LOST_STEP =
+  'If no better database exists, move it away: `ledgerhold lightning restore` then says what can be recovered';
 
 const refuse = (problem: string): StartDecision => ({ kind: 'refuse', problem });
 const isAfter = (version: number, other = 0): boolean => getVersionDelta(other, version) > 0;
@@ -45,7 +46,7 @@ export function decideStart(
 
   if (version !== undefined && (newest === undefined ? version !== 0 : isAfter(version, newest))) {
     if (newerVersion !== undefined && isAfter(newerVersion, version)) return refuseAsOld(newerVersion);
-    const ahead = `the database has version ${version}, and ${source} ${newest ?? 'nothing of it'}`;
+    const ahead = `the database has version ${version}, but ${source} has ${newest === undefined ? 'nothing yet' : `only version ${newest}`}`;
     const step =
       kind === 'sound' ? SNAPSHOT_STEP : `it ${found}, but keep it: nothing else has its changes. ${LOST_STEP}`;
     return { kind: 'refuse', problem: `${ahead}: ${step}`, reached: version };
@@ -55,7 +56,7 @@ export function decideStart(
   if (newest === undefined) {
     if (kind !== 'damaged' && failure === undefined) return { kind: 'start' };
     return refuse(
-      `the database ${found}, and the replica cannot give one: ${failure ?? 'it has nothing'}. ${LOST_STEP}`,
+      `the database ${found}, and the replica cannot provide one: ${failure ?? 'it has nothing'}. ${LOST_STEP}`,
     );
   }
   // Only `restore` locks out an old machine, and the database's own disk may just not be mounted.

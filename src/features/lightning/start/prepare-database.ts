@@ -69,7 +69,7 @@ export interface PreparationRequest {
 const MAX_CRASH_LAG = 2;
 const RETRY_MS = 1000;
 const NODE_RUNS =
-  'lightningd runs, so its database was left alone: `ledgerhold lightning status` says whether it is replicated';
+  'lightningd is running, so its database was not checked: `ledgerhold lightning status` says whether it is replicated';
 
 interface Inspection {
   /** The database, with symbolic links resolved. */
@@ -167,9 +167,10 @@ async function connectUntilDeadline(ctx: BaseContext, node: LocalNode, waitMs: n
 function judgeWithoutReplica({ file, readable, state }: Inspection, { message }: TargetAway): Preparation {
   const step = 'Start the replica, and run this again';
   if (state.kind === 'damaged') return { problems: [`${file} is damaged (${state.why}), and ${message}. ${step}`] };
-  if (readable === file) return { open: [`${message}. lightningd will wait for it`] };
+  if (readable === file)
+    return { open: [`whether the database is current, because ${message}. lightningd will wait for it`] };
   const risk = 'lightningd would undo its last change, which a peer may have seen';
-  return { problems: [`${file} was not closed, and ${message}: ${risk}. ${step}`] };
+  return { problems: [`${file} was not closed cleanly, and ${message}: ${risk}. ${step}`] };
 }
 
 /** Sends the spool's changes to the replica, and downloads its database. Rejects while another node is connected. */

@@ -35,7 +35,7 @@ export function findStatusFault({
   if (damage === undefined || damage.mendedAt !== undefined) return undefined;
   return {
     code: 'VAULT_DAMAGED',
-    what: `the vault cannot be used after the loss of both machines: ${damage.entries.join('; ')}`,
+    what: `the copy of ${node} in the vault is damaged, and of no use if both machines are lost: ${damage.entries.join('; ')}`,
     remedy: `On the replica’s machine, run \`ledgerhold lightning ship --node ${node}\` with this vault: it ships everything again.`,
   };
 }
@@ -60,8 +60,8 @@ export async function findSpoolOrReplicaFault(folder: string): Promise<ReplicaFa
     const spoolFolder = getSpoolFolder(folder, node);
     const size = readSpoolSize(spoolFolder);
     if (size === 0) return await queryReplicaFault(folder, { ...replica, node, key }, spool?.afterSeconds);
-    const limit = spool === undefined ? '' : `, and waits at ${formatBytes(spool.megabytes * 1e6)}`;
-    const what = `only ${spoolFolder} has the newest changes of ${node} (${formatBytes(size)}): it goes on without its replica${limit}`;
+    const limit = spool === undefined ? '' : `, up to a limit of ${formatBytes(spool.megabytes * 1e6)}`;
+    const what = `only ${spoolFolder} has the newest changes of ${node} (${formatBytes(size)}): the node is running without its replica${limit}`;
     return { code: UNREACHABLE_CODE, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -96,7 +96,7 @@ async function queryReplicaFault(
     }
   } catch (error) {
     if (!(error instanceof TargetAway)) throw error;
-    const then = spoolAfterSeconds === undefined ? 'waits for it' : `goes on alone after ${spoolAfterSeconds} s`;
+    const then = spoolAfterSeconds === undefined ? 'waits for it' : `continues alone after ${spoolAfterSeconds} s`;
     return { code: UNREACHABLE_CODE, what: `${error.message}. ${options.node} ${then}`, remedy: error.remedy };
   }
 }

@@ -57,7 +57,7 @@ export async function runReplica(ctx: BaseContext, request: ReplicaRequest): Pro
   const address = `${host.includes(':') ? `[${host}]` : host}:${server.port}`;
   const names = new Set([...nodes.keys(), ...reference.keys()]);
   ctx.report({ type: 'progress', message: `This replica is ${address}=${computePublicKeyPin(key)}` });
-  ctx.report({ type: 'progress', message: `It keeps ${[...names].join(', ')} in ${folder}` });
+  ctx.report({ type: 'progress', message: `It keeps the changes of ${[...names].join(', ')} in ${folder}` });
   if (!ctx.signal.aborted) await once(ctx.signal, 'abort');
   await server.close();
   throw ctx.signal.reason;
@@ -69,9 +69,9 @@ async function buildVaultOptions(
   folder: string,
 ) {
   if (recipient.length === 0)
-    throw new UsageError('--vault needs --recipient', 'Name the age recipient of your backups.');
+    throw new UsageError('--vault needs --recipient', 'Give the age public key (age1…) of your backups.');
   if (reference !== undefined)
-    throw new UsageError('--reference cannot wait for a vault', 'Let lightningd start our plugin, and leave it out.');
+    throw new UsageError('--reference cannot wait for a vault', 'Use Ledgerhold’s plugin instead of --reference.');
   const signer = await createKeyFileSigner(join(folder, 'key.pem'));
   return {
     writer: {

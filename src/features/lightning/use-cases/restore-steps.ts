@@ -11,31 +11,31 @@ export function listChannelClosingInstructions(
   const formatIndentedRestoreCommand = (component: string, fileName: string) =>
     `       ${formatRestoreCommand(component, folder, fileName)}`;
   return [
-    `The channels of ${node} cannot go on: ${why}.`,
+    `The channels of ${node} cannot be restored: ${why}.`,
     'An older database would lose their funds, so nothing was restored. Their peers can still close them:',
-    '  1. See that the old node never starts again. If its disk can be read, stop here: its own database is the newest.',
+    '  1. Make sure that the old node never starts again. If its disk can be read, stop here: its own database is the newest.',
     `     Move it here, with its -journal file if it has one, and with hsm_secret. Then run \`ledgerhold lightning snapshot${formatLightningdArgsSuffix(lightningdArgs)}\`.`,
     '     If that says that the node was restored on another machine, move its ledgerhold-lightning.json here, too.',
     '  2. Get the secret and the recovery file from the newest backup, into a folder without any database. Move files of these names away first:',
     formatIndentedRestoreCommand('hsm-secret', 'hsm_secret'),
     formatIndentedRestoreCommand('emergency-recover', 'emergency.recover'),
     '  3. Start lightningd without the line `important-plugin=`, and run `lightning-cli emergencyrecover`.',
-    '  4. Ask the operator of each peer to close the channel: a peer that answers need not do so by itself.',
+    '  4. Ask the operator of each peer to close the channel: a peer may leave it open otherwise.',
     '  5. Keep the node running until every channel is closed, and `lightning-cli listfunds` shows the funds.',
     'What this means for the funds:',
     '  - When a peer closes its channel, your part of it arrives on chain, less the fees.',
     '  - A peer that never closes keeps your part locked.',
-    '  - Payments that were under way may be lost, and so may be what a dishonest peer takes with an old state.',
-    '  - Invoices and the list of payments are gone: take them from the shop’s own copy.',
+    '  - Payments in flight may be lost, and a dishonest peer may take funds by closing with an old state.',
+    '  - Invoices and the list of payments are gone: use your own records, or `lightning records` if you ran `lightning ship`.',
   ];
 }
 
 export const UNCLEAN_STOP_WARNING =
-  'The replica cannot know how the old node ended: it reported no clean stop. If its plugin was killed, lightningd may have gone on for up to 30 s, and then this is an old state. If the old disk can be read, use its database instead, with its -journal file if it has one.';
+  'The replica cannot know how the old node ended: it reported no clean stop. If its plugin was killed, lightningd may have continued for up to 30 s, and then this is an old state. If the old disk can be read, use its database instead, with its -journal file if it has one.';
 
 /** An instruction shown even after a clean stop: the replica's disk may have been rolled back to an earlier stop. */
 export const WAIT_FOR_PEERS_STEP =
-  'Hear every peer before any close: wait until `lightning-cli listpeerchannels` shows `"reestablished": true` for the channel. If it shows `"lost_state": true`, or the peer stays away, never close that channel yourself: ask the peer’s operator to close it.';
+  'Hear from every peer before you close any channel: wait until `lightning-cli listpeerchannels` shows `"reestablished": true` for the channel. If it shows `"lost_state": true`, or the peer does not answer, never close that channel yourself: ask the peer’s operator to close it.';
 
 /** The steps between a restore of the database and the start of lightningd. */
 export function listStepsAfterRestore(
@@ -47,7 +47,7 @@ export function listStepsAfterRestore(
   const secretStep = formatSecretRecoveryInstruction(secret, folder);
   return [
     'Did the old node ever run without the plugin after this version? Then this is an old state: do not start it.',
-    'See that the old node never starts again. The replica refuses its changes from now on.',
+    'Make sure that the old node never starts again. The replica refuses its changes from now on.',
     ...(secretStep === undefined ? [] : [`${secretStep}.`]),
     `Add the line \`important-plugin=\` to the config, as \`ledgerhold lightning setup${argv}\` prints it, and run \`ledgerhold lightning check${argv}\`.`,
     'Only if it says that lightningd can start, start it. Its next change goes to the replica again.',

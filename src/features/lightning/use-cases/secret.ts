@@ -28,7 +28,7 @@ export function compareHsmSecretWithNodeId(
     return { kind: 'wrong', why: `${file} cannot be read: ${getErrorMessage(error)}` };
   }
   if (detectSecretFormat(bytes) === undefined)
-    return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
+    return { kind: 'wrong', why: `${file} is not in a format that lightningd reads` };
   if (nodeId === undefined) return { kind: 'unchecked', why: `it is not known which node ${file} must belong to` };
   const found = deriveNodeId(bytes);
   if (found === undefined)
@@ -55,6 +55,6 @@ export function formatSecretRecoveryInstruction(secret: SecretStatus, folder: st
     case 'wrong':
       return `${secret.why}. Move it to another folder, and keep it. Then get the node’s own: ${restore}`;
     case 'unchecked':
-      return `See that lightningd has the node’s own secret: ${secret.why}. To get it: ${restore}`;
+      return `Make sure that lightningd has the node’s own secret: ${secret.why}. To get it: ${restore}`;
   }
 }

@@ -9,10 +9,12 @@ import { type PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSetting
 import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 
 /** The Linux archive has a launcher that uses its own Node.js. */
-const PLUGIN_PATH = existsSync(join(PACKAGE_ROOT, 'node/bin/node'))
-  ? '../../bin/ledgerhold-lightning-plugin'
-  : 'dist/ledgerhold-lightning-plugin.js';
-const PLUGIN_LINE = `important-plugin=${join(PACKAGE_ROOT, PLUGIN_PATH)}`;
+export const findPluginPath = (packageRoot: string): string =>
+  existsSync(join(packageRoot, 'node/bin/node'))
+    ? join(packageRoot, '../../bin/ledgerhold-lightning-plugin')
+    : join(packageRoot, 'dist/ledgerhold-lightning-plugin.js');
+
+const PLUGIN_LINE = `important-plugin=${findPluginPath(PACKAGE_ROOT)}`;
 
 /** The default PATH of a systemd service. The plugin runs with the first `node` in it. */
 const SERVICE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
@@ -84,13 +86,15 @@ function listSetupSteps(
     ...(isReplaced
       ? [
           [
-            `Stop the replica that was at ${before.host}:${before.port}, and remove what it keeps of ${previousSettings.node}, unless that is another node’s.`,
-            'From the next change on that is an old state: a restore from it would lose the funds of the channels.',
+            `Stop the replica that was at ${before.host}:${before.port}, and remove its copy of ${previousSettings.node}, unless that belongs to another node.`,
+            'After the next change, that copy is an old state: a restore from it would lose the funds of the channels.',
           ],
         ]
       : []),
     [
-      'On the machine of the replica, start it with this option. It prints its address and pin:',
+      newSettings.replica === undefined
+        ? 'On the second machine, start the replica. It prints its address and pin (key fingerprint):'
+        : 'On the second machine, make sure that the replica runs with this option:',
       `ledgerhold lightning replica --node ${quoteShellArg(newSettings.node)}=${computePublicKeyPin(newSettings.key)}`,
     ],
     ...(newSettings.replica === undefined
@@ -102,7 +106,7 @@ function listSetupSteps(
         ]
       : []),
     [`Add this line to ${configFile}:`, PLUGIN_LINE],
-    ['If the node has a database already: stop it, and send that once:', `ledgerhold lightning snapshot${argv}`],
+    ['If the node already has a database, stop lightningd and send it:', `ledgerhold lightning snapshot${argv}`],
     [
       'If systemd starts lightningd, run `systemctl edit lightningd` and add these lines. They check the database before each start, and let the plugin run Node.js:',
       '[Service]',

@@ -59,7 +59,7 @@ export async function shipToVault(
   if (!existsSync(join(folder, node)))
     throw new UsageError(
       `${folder} has no node ${node}`,
-      'Give the --folder of the replica, and a node that it keeps.',
+      'Give the same --folder and node name as to `ledgerhold lightning replica`.',
     );
   const signer = await createKeyFileSigner(join(folder, 'key.pem'));
   const encryption = createAgeEncryption(request.recipient);

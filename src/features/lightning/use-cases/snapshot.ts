@@ -19,7 +19,7 @@ export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: Node
   if (hasHotJournal(file) && !(await isNodeRunning(folder))) {
     const kept = `${file}.old-${formatFileTime(ctx.clock.now())}`;
     await copyWithJournal(file, kept);
-    const message = `${file} was not closed, so its last commit is undone, which a peer may have seen. A copy from before is ${kept}. ${WAIT_FOR_PEERS_STEP}`;
+    const message = `${file} was not closed cleanly, so its last commit, which a peer may have seen, is undone. A copy from before is ${kept}. ${WAIT_FOR_PEERS_STEP}`;
     ctx.report({ type: 'warning', message });
   }
   const version = await withLockedDatabase(folder, file, async () => {

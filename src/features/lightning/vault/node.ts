@@ -158,5 +158,5 @@ export class VaultNode extends ReplicatedNode {
 const createRolledBackError = (node: string, version: number): WriteRefused =>
   new WriteRefused(
     `the vault has version ${version} of ${node}, and this machine has an older one: its disk was rolled back`,
-    'Start no node with what is here. Begin with an empty --folder and --identity: the newest database is in the vault.',
+    'Do not start a node from this machine’s data. Start the replica with an empty --folder and --identity: the newest database is in the vault.',
   );

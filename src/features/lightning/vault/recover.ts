@@ -23,8 +23,8 @@ export interface LogRecoveryOptions {
 }
 
 export const NothingToRecover = defineError('NothingToRecover', 'refused', (node: string, url: string, why: string) => [
-  `no newest database of ${node} is in ${url}: ${why}`,
-  'Restore from the replica that the node had, with `ledgerhold lightning restore`. Start no node with an older database.',
+  `${url} does not have the newest database of ${node}: ${why}`,
+  'Restore from the replica that the node had, with `ledgerhold lightning restore`. Never start a node with an older database.',
 ]);
 
 export const VaultBehind = defineError(
@@ -32,7 +32,7 @@ export const VaultBehind = defineError(
   'refused',
   (node: string, url: string, reached: number, has: number) => [
     `${node} has reached version ${reached}, and ${url} has only version ${has}`,
-    'If the old machine’s disk can be read, its database is the newest: start the replica with that machine’s --folder, and run `ledgerhold lightning snapshot`. If not, `ledgerhold lightning restore --lost replica` says what is left.',
+    'If the old machine’s disk can be read, its database is the newest: start the replica with that machine’s --folder, and run `ledgerhold lightning snapshot`. If not, `ledgerhold lightning restore --lost replica` says what can be recovered.',
   ],
 );
 

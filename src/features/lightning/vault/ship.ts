@@ -20,7 +20,7 @@ export const ReplicaSetBack = defineError(
   'refused',
   (node: string, replicaVersion: number, vaultVersion: number) => [
     `the replica of ${node} has version ${replicaVersion}, but the vault has ${vaultVersion} already: its disk was rolled back`,
-    'Stop the node, give the replica the whole database with `ledgerhold lightning snapshot`, and start the node again.',
+    'Stop the node, send its database to the replica with `ledgerhold lightning snapshot`, and start the node again.',
   ],
 );
 

@@ -17,6 +17,6 @@ export function assertStreamNotVanished(folder: string, { vault, node }: LogLoca
   if (hasEntries || !wasUsed) return;
   throw new VaultUnavailable(
     `${vault.url} has none of the entries of ${node} that were stored there`,
-    `Mount its disk. Only if they are lost for good, remove ${file} and start again: the whole database is then stored anew.`,
+    `Mount its disk. Only if they are lost for good, remove ${file} and start again: the whole database is then stored again.`,
   );
 }

@@ -90,7 +90,7 @@ async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Prom
     return { level: 'fail', text, remedy };
   }
   if (isPaused && isNodePaused) {
-    const remedy = `Resume the one that is to send, when it has every block: \`multichain-cli ${blockchain} resume mining\`.`;
+    const remedy = `Resume the one that should be active, once it has every block: \`multichain-cli ${blockchain} resume mining\`.`;
     return { level: 'warn', text: `${name} and ${standby} are both paused: neither may send or mine`, remedy };
   }
   return {
@@ -103,7 +103,7 @@ async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Prom
 
 const reportStandbyIncomingPaused = (node: MultiChainNode): CheckFinding => ({
   level: 'fail',
-  text: `${formatStandbyName(node)} takes no blocks, because \`incoming\` is paused: it falls behind, and must not take over`,
+  text: `${formatStandbyName(node)} accepts no blocks, because \`incoming\` is paused: it falls behind, and must not take over`,
   remedy: `Run \`multichain-cli ${node.blockchain} resume incoming\` there. Start it with paused=4 and autocombinemaxinputs=0 in its multichain.conf.`,
 });
 

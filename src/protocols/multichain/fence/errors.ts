@@ -3,7 +3,7 @@ import { formatCount } from '../../../core/format-count.ts';
 
 export const StandbyMissing = defineError('StandbyMissing', 'usage', (node: string) => [
   `the config names no standby of ${node}`,
-  'Write its `rpc` and `auth` under `standby` of this node.',
+  'Add `standby`, with its `rpc` and `auth`, to this node in the config.',
 ]);
 
 /** The standby node is not paused. The advice in `first`, which may be empty, precedes the remedy of pausing it. */
@@ -17,7 +17,7 @@ export const StandbyActive = defineError(
 );
 
 export const StandbyFrozen = defineError('StandbyFrozen', 'refused', (standby: string, chain: string) => [
-  `${standby} takes no blocks, because \`incoming\` is paused: after a takeover it would mine from an old block; nothing was copied`,
+  `${standby} accepts no blocks, because \`incoming\` is paused: after a takeover it would mine from an old block; nothing was copied`,
   `Write paused=4 and autocombinemaxinputs=0 into its multichain.conf, and restart it without -paused=6; or run \`multichain-cli ${chain} resume incoming\` there. Then run this again.`,
 ]);
 

@@ -172,7 +172,7 @@ async function checkEarlierRestoreTargetIsFenced(
 ): Promise<readonly FenceObservation[]> {
   const { heir } = old;
   if (heir === undefined || [old.at, node.rpc, node.standby?.rpc].includes(heir)) return [];
-  const has = `the node at ${heir} has got the same keys by an earlier restore`;
+  const has = `the node at ${heir} received the same keys in an earlier restore`;
   const named = findConfiguredNode(node, heir);
   if (named === undefined) {
     return [await probeUnconfiguredNode(heir, `${has}, and \`replaces\` in the config does not name it`, ports)];
@@ -255,7 +255,7 @@ async function checkOldNodeIsFenced(
   if (old.at === node.rpc) {
     return own.identity === old.identity
       ? { state: 'gone', text: `the node at ${old.at} is itself the one that was backed up` }
-      : { state: 'gone', text: `at the old node’s address, ${old.at}, is the new node` };
+      : { state: 'gone', text: `the new node runs at the old node’s address, ${old.at}` };
   }
   const named = findConfiguredNode(node, old.at);
   if (named === undefined) {

@@ -85,11 +85,11 @@ async function copyToStandby(
   const copied = { keys, others, subscriptions: known.length };
   const data = { node: node.name, addresses: all, copied, blocks, warnings };
   const text = [
-    `${standby} has all ${all} addresses of ${node.name}. Copied now: ${formatCount(keys, 'key')}, ${formatCount(others, 'other address', 'other addresses')}, ${formatCount(known.length, 'subscription')}.`,
-    `${describeChainComparison(standby, node.name, level)}.`,
+    `${unknown.length === 0 ? 'In sync' : 'NOT YET IN SYNC'}: ${standby} has all ${all} addresses, and is at block ${level.height} (${node.name}: ${level.otherHeight}).`,
+    `Copied now: ${formatCount(keys, 'key')}, ${formatCount(others, 'other address', 'other addresses')}, ${formatCount(known.length, 'subscription')}.`,
   ];
-  if (unknown.length === 0) return { code: 'IN_SYNC', data: data, text };
-  const missing = `It cannot subscribe to what it does not know yet: ${joinFirstTenNames(unknown)}. Run this again after the next block.`;
+  if (unknown.length === 0) return { code: 'IN_SYNC', data, text };
+  const missing = `The standby has not seen these streams or assets yet, so it cannot subscribe to them: ${joinFirstTenNames(unknown)}. Run this again after the next block.`;
   return { code: 'NOT_IN_SYNC', data: { ...data, missing }, text: [...text, missing], status: 'unknown' };
 }
 

@@ -1,4 +1,5 @@
 import type { CheckFinding } from '../../../core/checks/results.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import type { NodePorts } from '../../fetched.ts';
 import type { NodeCheck } from '../../ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
@@ -20,7 +21,7 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
     const { peers } = await readHandshakeAddresses(rpc);
     if (peers.length === 0) return [{ level: 'warn', ...describeNoPeer(node.name) }];
     return [
-      { level: 'ok', text: `${node.name}: peers that can give the chain back: ${peers.length}` },
+      { level: 'ok', text: `${node.name}: ${formatCount(peers.length, 'peer')} can supply the chain after a restore` },
       ...(await warnOfUnreplicatedOffChainStreams(node, rpc, ports)),
     ];
   },
@@ -48,7 +49,7 @@ async function warnOfUnreplicatedOffChainStreams(
     unreplicated = unreplicated.filter(({ id }) => !streams.some(({ createtxid }) => createtxid === id));
   }
   if (unreplicated.length === 0) return [];
-  const text = `${node.name} has off-chain items that no backup holds, and no node of the config subscribes to: in ${joinFirstTenNames(unreplicated)}`;
+  const text = `${node.name} has off-chain items that are in no backup, in streams that no other configured node subscribes to: ${joinFirstTenNames(unreplicated)}`;
   const remedy = `Run \`multichain-cli ${node.blockchain} subscribe STREAM\` on another node, and name that one under \`peers\`.`;
   return [{ level: 'warn', text, remedy }];
 }
@@ -70,7 +71,7 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
     const findings: CheckFinding[] = [];
     if (isFrozen) {
       const remedy = `Run \`multichain-cli ${node.blockchain} resume incoming\`.`;
-      findings.push({ level: 'warn', text: `${node.name} takes no blocks: \`incoming\` is paused`, remedy });
+      findings.push({ level: 'warn', text: `${node.name} accepts no blocks: \`incoming\` is paused`, remedy });
     }
     if (ownedMiners.length > 0 && isPaused && isAlone)
       findings.push(reportPausedMiner(node, ownedMiners.length === miners.length));

@@ -14,7 +14,7 @@ export const describeNoPeer = (node: string): Risk => ({
 });
 
 export const describeSharedKeyRisk = (node: string, address: string): Risk => ({
-  text: `${node} works beside another node that has one of its keys, that of ${address}: both can spend the same assets`,
+  text: `${node} and another running node both have the private key of ${address}: both can spend the same assets`,
   remedy:
     'Find out which of the two must not send, such as an old master; stop it, and make sure that nothing starts it again.',
 });
@@ -26,16 +26,16 @@ export const describeDamagedWalletRisk = (node: string): Risk => ({
 
 export const describeBackupStopsMinerRisk = (node: string): Risk => ({
   text: `${node} may mine, and each backup stops it for its \`state\`: the chain can stall meanwhile`,
-  remedy: 'Give `state` to a replica, and remove it from this node.',
+  remedy: 'In the config, move `state` from this node to a replica.',
 });
 
 export const describeUnencryptedDumpOnDiskRisk = (node: string, folder: string): Risk => ({
-  text: `the wallet of ${node} is encrypted, and each backup has its keys written unencrypted to a disk, in ${folder}`,
+  text: `the wallet of ${node} is encrypted, but each backup writes its keys unencrypted to a disk, in ${folder}`,
   remedy: 'Give a folder in memory as `walletFolder`, such as /dev/shm.',
 });
 
 export const describeUnencryptedTargetWalletRisk = (source: string, target: string, chain: string): Risk => ({
-  text: `the wallet of ${source} is encrypted, and that of ${target} is not: its wallet.dat gets the keys in clear`,
+  text: `the wallet of ${source} is encrypted, and that of ${target} is not: its wallet.dat stores the keys unencrypted`,
   remedy: `Run \`multichain-cli ${chain} encryptwallet PASSPHRASE\` there, which stops the node; start it again with -paused=4 if its mining was paused, and unlock it.`,
 });
 

@@ -2,7 +2,7 @@ import { defineError } from '../../../core/errors.ts';
 import { FORK_CAUTION, type Tip } from '../chain.ts';
 
 const formatCatchUpRemedy = (chain: string): string =>
-  `Keep its mining paused (\`multichain-cli ${chain} pause mining\`), and \`incoming\` not. Connect it to a node that is ahead (\`multichain-cli ${chain} addnode HOST:PORT onetry\`), wait until \`getblockcount\` is the same on both, and run this again.`;
+  `Keep its mining paused (\`multichain-cli ${chain} pause mining\`), but do not pause \`incoming\`. Connect it to a node that is ahead (\`multichain-cli ${chain} addnode HOST:PORT onetry\`), wait until \`getblockcount\` is the same on both, and run this again.`;
 
 const formatForkRemedy = (chain: string, { height, hash }: Tip): string =>
   `${FORK_CAUTION} Stop this node, and restore into one where \`multichain-cli ${chain} getblockhash ${height}\` prints ${hash}, or into a new one that joins such a node.`;

@@ -8,17 +8,17 @@ export function listManualStepsForRestoredFile(component: string, facts: Manifes
   const cli = `multichain-cli ${facts['keys.chain'] ?? 'CHAIN'}`;
   const [height, hash] = facts['keys.block']?.split(' ') ?? [];
   const hasBlock =
-    hash === undefined ? 'its `getbestblockhash` is theirs' : `\`${cli} getblockhash ${height}\` prints ${hash}`;
+    hash === undefined ? 'its `getbestblockhash` matches theirs' : `\`${cli} getblockhash ${height}\` prints ${hash}`;
   const resume = `Run \`${cli} resume mining\` only when no other node works with these keys, \`${cli} getblockcount\` is as high as on every surviving node, and ${hasBlock}. A node that mines from an older block can replace confirmed transactions.`;
   if (component === 'state') return ['It has the node’s private keys. Start the node with -paused=4.', resume];
   if (component === 'wallet-file') {
     return [
-      'It has the node’s private keys. As the wallet.dat of a node, start that with -paused=4 -rescan=1.',
+      'It has the node’s private keys. If you use it as a node’s wallet.dat, start that node with -paused=4 -rescan=1.',
       resume,
     ];
   }
   return [
-    'It has the private keys in clear: remove it when you are done.',
+    'It has the private keys unencrypted: remove it when you are done.',
     `Before a node gets one of them, run \`${cli} pause mining\` there, or start it with -paused=4.`,
     resume,
   ];

@@ -110,7 +110,7 @@ async function checkPeerHeights(node: MultiChainNode, rpc: WalletRpc, { signal }
     const comparison = describeChainComparison(node.name, 'one of its peers', { state: 'behind', height, otherHeight });
     throw new SurvivorAhead(comparison, node.blockchain);
   }
-  return (await readPauseFlagsAndHeight(rpc)).isFrozen ? ['it takes no blocks while `incoming` is paused'] : [];
+  return (await readPauseFlagsAndHeight(rpc)).isFrozen ? ['it accepts no blocks while `incoming` is paused'] : [];
 }
 
 /** Short, because a running node responds immediately. */

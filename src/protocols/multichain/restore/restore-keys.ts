@@ -43,8 +43,8 @@ export async function restoreKeys(
     ...(size > known && {
       others: formatCount(
         size - known,
-        'other address of this node stays as it is',
-        'other addresses of this node stay as they are',
+        'address that is not in the backup was left unchanged',
+        'addresses that are not in the backup were left unchanged',
       ),
     }),
     subscriptions: `${added.length} added`,
@@ -60,11 +60,11 @@ export async function restoreKeys(
 
 const describeHeightRelativeToCapture = (currentHeight: number, capturedHeight: number): string =>
   currentHeight < capturedHeight
-    ? `at block ${currentHeight}, ${capturedHeight - currentHeight} before the backup: the transactions of those blocks are missing`
-    : `at block ${currentHeight}, ${currentHeight - capturedHeight} after the backup`;
+    ? `at block ${currentHeight}, ${formatCount(capturedHeight - currentHeight, 'block')} behind the backup: the transactions of those blocks are missing`
+    : `at block ${currentHeight}; the backup was made at block ${capturedHeight}`;
 
 const describeUnknownSubscriptions = (unknown: readonly Subscription[]): string =>
-  `subscriptions to what the node does not know yet (${unknown.length}): ${joinFirstTenNames(unknown)}. Run this again when it has caught up, and before its first backup`;
+  `subscriptions to streams or assets that the node has not seen yet (${unknown.length}): ${joinFirstTenNames(unknown)}. Run this again when it has caught up, and before its first backup`;
 
 async function fetchResumeAdvice(
   { blockchain }: MultiChainNode,
@@ -94,10 +94,10 @@ async function describeBalanceChangesSinceCapture(
   const differing = addresses.filter(
     (address) => toComparableBalanceText(now[address]) !== toComparableBalanceText(balances[address]),
   );
-  const when = `at the backup (block ${lastBlock.height})`;
+  const when = `since the backup (block ${lastBlock.height})`;
   return differing.length === 0
-    ? `of all ${addresses.length} addresses as ${when}`
-    : `of ${formatCount(differing.length, 'address', 'addresses')} other than ${when}, such as ${differing[0]}`;
+    ? `unchanged for all ${addresses.length} addresses ${when}`
+    : `changed for ${formatCount(differing.length, 'address', 'addresses')} ${when}, such as ${differing[0]}`;
 }
 
 const toComparableBalanceText = (balance: Balance = []): string =>

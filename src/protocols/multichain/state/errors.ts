@@ -19,14 +19,14 @@ export const ReplicaNotStarted = defineError(
   'external',
   (node: string, why: string, options?: ErrorOptions) => [
     `${node} does not answer after \`state.start\`: ${why}`,
-    'Look at its debug.log and start it by hand, now. The next `backup`, `serve` or `doctor` tries too.',
+    'Look at its debug.log and start it by hand, now. The next `backup`, `serve` or `doctor` also tries to start it.',
     options,
   ],
 );
 
 export const RestartLocksWallet = defineError('RestartLocksWallet', 'usage', (node: string) => [
   `${node} was not stopped: its wallet is encrypted, and a restart would leave it locked and without peers`,
-  'Give `walletPassphrase` in the config, or remove `state`. Until then `ledgerhold backup` saves the keys alone.',
+  'Give `walletPassphrase` in the config, or remove `state`. Until then `ledgerhold backup` saves only the keys.',
 ]);
 
 export const ReplicaWoke = defineError('ReplicaWoke', 'external', (node: string, options?: ErrorOptions) => [

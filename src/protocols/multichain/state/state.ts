@@ -98,7 +98,7 @@ const replicaCheck: NodeCheck<MultiChainNode> = {
     if (node.state === undefined) return [];
     await assertReplicaRunsLocally(node, node.state);
     await assertWalletUsableAfterRestart(node, await createWalletRpc(node, ports), ports);
-    return [{ level: 'ok', text: `${node.name}: runs in ${node.state.folder}, and its end will be seen` }];
+    return [{ level: 'ok', text: `${node.name}: runs in ${node.state.folder}, so its stop can be confirmed` }];
   },
 };
 

@@ -20,7 +20,10 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
   options: [
     { flags: '--at <time>', about: 'the time that the super validators have confirmed, in UTC', isRequired: true },
-    { flags: '--force', about: 'also if the state of that time is not settled; as the super validators say' },
+    {
+      flags: '--force',
+      about: 'take the state even if it is not final at that time; use it if the super validators say so',
+    },
     {
       flags: '--migration-id <number>',
       about: 'migration id of the new network; default: one more than the validator’s',
@@ -38,7 +41,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     const api = requireValidatorApiConfig(node, ports);
     // Check the keys before the long download, because a missing key would lose the state or leave it without a record.
     await records.prepare();
-    ports.note(`asking ${api.url} for its state of ${confirmed}; that can take many minutes`);
+    ports.note(`asking ${api.url} for its state at ${confirmed}; that can take many minutes`);
     const request = { at: confirmed, isForced: options['force'] === true, migrationId };
     const storeMigrationDump = (dump: AsyncIterable<Uint8Array>) =>
       records.store(`${name}.dump`, withProgressNotes(dump, ports), 'splice-migration-dump-json');
@@ -70,25 +73,16 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     };
     await records.putSigned(`${name}.json`, record);
     const data = { ...record, users: facts.users, packages: facts.packages };
-    return { code: 'SNAPSHOT_KEPT', data: data, text: formatSnapshotSummary(record, facts, ports) };
+    return { code: 'SNAPSHOT_KEPT', data, text: formatSnapshotSummary(record, ports) };
   },
 };
 
-function formatSnapshotSummary(
-  record: SnapshotRecord,
-  { users, packages }: DumpFacts,
-  { formatCommand }: LedgerCommandPorts,
-): string[] {
-  const { node, confirmed, migrationId, participant, health, dump } = record;
+function formatSnapshotSummary(record: SnapshotRecord, { formatCommand }: LedgerCommandPorts): string[] {
+  const { node, confirmed, migrationId, health, dump } = record;
   return [
-    `The state of ${node} at ${confirmed} is in the vault, encrypted and signed.`,
-    '',
-    `  participant    ${participant}`,
-    `  state of       ${formatStateTimeWithMismatchWarning(record)}`,
-    `  holds          ${(dump.plain.size / 1e6).toFixed(1)} MB; users: ${users}, packages: ${packages}`,
-    `  migration id   ${migrationId}, for the new network`,
-    `  health then    ${health.status}: ${health.seen}`,
-    '',
+    `The state of ${node} at ${confirmed} is in the vault, encrypted and signed: ${(dump.plain.size / 1e6).toFixed(1)} MB, for migration id ${migrationId}.`,
+    `  state as of    ${formatStateTimeWithMismatchWarning(record)}`,
+    `  when taken     ${health.status}: ${health.seen}`,
     `Next: ${formatCommand(`splice place-snapshot --node ${node} --identity FILE`)}`,
   ];
 }

@@ -23,7 +23,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     {
       flags: '--from <dump>',
       about:
-        'a dump by pg_dump or pg_dumpall; `database` for the participant’s own, running or restored, as the config names it; default: the newest good backup',
+        'a file from pg_dump or pg_dumpall, or `database` to read the participant’s database in the config; default: the newest good backup',
     },
     { flags: '--set <set>', about: 'node/number, a number, or a scheduled time, for an earlier backup' },
     { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
@@ -40,7 +40,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     };
     const identities = await buildIdentitiesFromRows(rows, throwNoIdentitiesInDump).catch((error: unknown) => {
       if (typeof from === 'string' || !(error instanceof NotADump)) throw error;
-      return throwNoIdentitiesInDump('it has a snapshot of RDS instead', FROM_SNAPSHOT);
+      return throwNoIdentitiesInDump('it is an RDS snapshot, not a dump', FROM_SNAPSHOT);
     });
     const body = Buffer.from(`${JSON.stringify(identities, undefined, 2)}\n`);
     try {
@@ -126,7 +126,7 @@ function formatIdentitiesWrittenMessage(
     '',
     'If no database can be restored, onboard the validator again with them:',
     `     ${recoverCommand}`,
-    'Else keep them where you keep secrets, and remove the file:',
+    'Otherwise store them with your other secrets, and remove the file:',
     `     rm ${quoteShellPath(file)}`,
   ];
 }

@@ -27,7 +27,7 @@ export const IdentitiesUnusable = defineError(
 
 export const NoIdentities = defineError('NoIdentities', 'usage', (node: string, why: string) => [
   `no backup of ${node} has its identities: ${why}`,
-  'Give a file with them: --from FILE, or an earlier backup: --set N. Or read them out of the participant’s database: `ledgerhold splice derive-identities`.',
+  'Give a file with them: --from FILE, or an earlier backup: --set N. Or extract them from the participant’s database: `ledgerhold splice derive-identities`.',
 ]);
 
 /** `where` names the dump and says why it has no identities. */
@@ -35,7 +35,7 @@ export const NoIdentitiesInDump = defineError(
   'NoIdentitiesInDump',
   'usage',
   (where: string, remedy = 'Give another dump of the participant’s database: --from FILE.') => [
-    `no identities can be read out of ${where}`,
+    `no identities can be extracted from ${where}`,
     remedy,
   ],
 );
@@ -45,7 +45,7 @@ const ONLY_IDENTITIES =
 
 /** Errors for a validator's responses to a snapshot request. `where` is the endpoint, without the query. */
 export const StatePruned = defineError('StatePruned', 'violation', (where: string, at: string) => [
-  `${where}: the participant has deleted its state of ${at}`,
+  `${where}: the participant has pruned its state at ${at}`,
   `Ask the super validators if a later time is possible. If not: ${ONLY_IDENTITIES}`,
 ]);
 
@@ -56,12 +56,12 @@ export const StateNotReached = defineError('StateNotReached', 'violation', (wher
 
 export const SnapshotRefused = defineError('SnapshotRefused', 'usage', (where: string, status: number) => [
   `${where} answered ${status}: it does not accept this request`,
-  'Check --at and --migration-id against what the super validators have written, and the validator’s log.',
+  'Check --at and --migration-id against what the super validators have announced, and the validator’s log.',
 ]);
 
 export const SnapshotsEnded = defineError('SnapshotsEnded', 'usage', (where: string, version: string) => [
   `${where} is Splice ${version}: since 0.6.2 a network is not recovered by data snapshots any more`,
-  'Run `ledgerhold splice roll-forward`, and follow what the super validators write.',
+  'Run `ledgerhold splice roll-forward`, and follow the super validators’ instructions.',
 ]);
 
 export const SnapshotNotServed = defineError('SnapshotNotServed', 'external', (where: string, status: number) => [
@@ -98,7 +98,7 @@ export const NoSnapshot = defineError(
     `the vault has no data snapshot of ${node}${at === undefined ? '' : ` at ${at}`}`,
     others.length === 0
       ? 'Take it with `ledgerhold splice data-snapshot --at TIME`, while the validator still runs.'
-      : `It has those of ${[...new Set(others)].join(', ')}: name one with --at.`,
+      : `It has snapshots at ${[...new Set(others)].join(', ')}: name one with --at.`,
   ],
 );
 
@@ -114,7 +114,7 @@ export const SuccessorRefused = defineError(
     now === undefined
       ? `${successor} is not the id of a physical synchronizer`
       : `${successor} is not a successor of ${now}, which the participant follows`,
-    'Copy the id that the super validators have written: name::1220…::35-2.',
+    'Copy the id that the super validators have announced: name::1220…::35-2.',
   ],
 );
 

@@ -26,7 +26,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
   options: [
     { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
     PUBLIC_KEY,
-    { flags: '--at <time>', about: 'the confirmed time, where there are several; default: the newest' },
+    { flags: '--at <time>', about: 'the snapshot’s time, as given to data-snapshot; default: the newest' },
     { flags: '--to <file>', about: 'the new file for the unencrypted state; default: domain_migration_dump.json' },
   ],
   run: async (node, ports) => {
@@ -52,17 +52,17 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
       `The state of ${node.name} at ${confirmed} is in ${file}.`,
       'It is not encrypted, and has private keys: whoever reads it can act as the validator.',
       '',
-      `  state of       ${formatStateTimeWithMismatchWarning(record)}`,
+      `  state as of    ${formatStateTimeWithMismatchWarning(record)}`,
       `  taken          ${takenAt} by ${record.by}`,
-      `  Splice then    ${describeCompatibility(record)}`,
-      `  health then    ${health.status}: ${health.seen}`,
+      `  Splice version ${describeCompatibility(record)}`,
+      `  when taken     ${health.status}: ${health.seen}`,
       `  migration id   ${migrationId}`,
       '',
       'Wait until the super validators say that the new network runs, and compare the time with theirs. Then:',
       '',
       ...formatSteps(steps),
     ];
-    return { code: 'SNAPSHOT_WRITTEN', data: data, text };
+    return { code: 'SNAPSHOT_WRITTEN', data, text };
   },
 };
 
@@ -87,7 +87,7 @@ function buildMigrationSteps(
   return [
     ...steps,
     {
-      title: `In ledgerhold.yaml, name the participant’s new database, unless a command reads its name. Then:`,
+      title: 'In the config, name the participant’s new database, unless a command reads its name. Then:',
       lines: [formatCommand(`backup --node ${record.node} --reason config-change`)],
     },
   ];
@@ -95,7 +95,7 @@ function buildMigrationSteps(
 
 /** The digests are compared because `kubectl exec` may silently truncate a large file. */
 const COPY_DUMP_STEP_TITLE =
-  'While the validator still runs, put the file where it looks for it. Both digests must be the same:';
+  'While the validator still runs, put the file where it looks for it. Both checksums must be the same:';
 
 /** Writes the file as the app's own user, so that only the app can read it. */
 const WRITE_DUMP_FROM_STDIN_COMMAND = `sh -c ${quoteShellArg(`umask 077 && cat > ${DUMP_PATH}`)}`;
@@ -122,7 +122,7 @@ function buildComposeMigrationSteps(
     },
     { title: 'Stop app and participant:', lines: [wrapInComposeDir(compose, compose.stop)] },
     {
-      title: `Start both for the new network. With ${migrationId} the participant gets a new database, and the old one stays:`,
+      title: `Start both for the new network. With migration id ${migrationId}, the participant gets a new database, and the old one stays:`,
       lines: [start],
     },
     {

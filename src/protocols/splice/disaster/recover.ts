@@ -95,7 +95,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       .filter(({ from }) => from === old)
       .map(
         ({ id, from, at, by }) =>
-          `it has the participant ${parseParticipantId(from).name}, for which \`splice recover\` gave out ${parseParticipantId(id).name} at ${at} to ${by}. If that one was ever started, it hosts the parties: do not restore this backup`,
+          `\`splice recover\` named ${parseParticipantId(id).name} as the replacement of its participant ${parseParticipantId(from).name} (${at}, by ${by}). If the replacement was ever started, it hosts the parties: do not restore this backup`,
       );
   },
 };
@@ -188,7 +188,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     steps,
   };
   const text = [
-    `${node.name} gets a new participant with the identities in ${from}.`,
+    `${node.name} is ready to be onboarded again as a new participant, with the identities in ${from}.`,
     '',
     `  old participant  ${reserved.from}`,
     `  new participant  ${reserved.id}`,
@@ -200,9 +200,9 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     ...earlier.map(({ id, at, by }) => `  used before      ${parseParticipantId(id).name}, given out ${at} to ${by}`),
     ...(earlier.length === 0
       ? []
-      : ['                   Is one of these recoveries under way? Then do not start another.']),
+      : ['                   If one of these recoveries is still in progress, do not start another.']),
     '',
-    'This brings back Canton Coin and names. It does not bring back data of other applications, external parties, and',
+    'This brings back Canton Coin and names. It does not bring back data of other applications, external parties, or',
     'parties that other participants host too. If a backup of databases is usable, restore that instead.',
     '',
     ...formatSteps(steps),
@@ -212,7 +212,6 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
 
 function buildRecoverySteps(node: SpliceNode, recovery: Recovery): ManualStep[] {
   const { compose, kubernetes } = node.deployment ?? {};
-  const name = parseParticipantId(recovery.taken.id).name;
   const removeCommand = `rm ${quoteShellPath(recovery.file)}`;
   const deploymentSteps =
     kubernetes === undefined
@@ -223,7 +222,7 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): ManualStep[] 
     ...deploymentSteps.before,
     { title: `Keep the new id at each later start: ${deploymentSteps.later}`, lines: [] },
     {
-      title: `When the wallet shows the old balance, name the new databases in the config${participant}. Then make a backup of ${name}:`,
+      title: `When the wallet shows the old balance, name the new databases in the config${participant}. Then back up the new participant:`,
       lines: [recovery.backup],
     },
     // Remove the file only after the set is sealed, because until then it may be the only copy.
@@ -243,7 +242,7 @@ interface DeploymentRecoverySteps {
 }
 
 const EMPTY_DATABASES =
-  'Give the new participant and its app empty databases on a new server: Splice may refuse to create one beside the old one. Keep the old ones.';
+  'Give the new participant and its app empty databases on a new server: Splice may refuse to create one on the old server. Keep the old ones.';
 
 function buildComposeRecoverySteps(
   { identities }: SpliceNode,

@@ -7,8 +7,8 @@ import { listMatchingSnapshotsAndOrphanedDumps } from './records.ts';
 export const removeSnapshot: LedgerCommand<SpliceNode> = {
   name: 'remove-snapshot',
   schema: RemoveSnapshotJson,
-  summary: 'remove a state that data-snapshot has stored from the vault, when the validator runs again',
-  options: [{ flags: '--at <time>', about: 'the confirmed time of the state', isRequired: true }],
+  summary: 'delete a data snapshot from the vault, once the validator runs on the new network',
+  options: [{ flags: '--at <time>', about: 'the snapshot’s time, as given to data-snapshot', isRequired: true }],
   run: async (node, { options, records, now }) => {
     const confirmed = String(options['at']);
     const names = await listMatchingSnapshotsAndOrphanedDumps(records, node.name, { confirmed, now: now() });
@@ -16,12 +16,12 @@ export const removeSnapshot: LedgerCommand<SpliceNode> = {
     for (const name of names) for (const location of await records.remove(name)) remains.add(location);
     const data = { node: node.name, confirmed, removed: names, remains: [...remains] };
     const text = [
-      'Removed from the vault:',
+      `Removed the data snapshot of ${node.name} at ${confirmed} from the vault:`,
       ...names.map((name) => `  ${name}`),
       ...(remains.size === 0
         ? []
         : ['', 'Copies, with encrypted keys, are still in:', ...[...remains].map((each) => `  ${each}`)]),
     ];
-    return { code: 'SNAPSHOT_REMOVED', data: data, text };
+    return { code: 'SNAPSHOT_REMOVED', data, text };
   },
 };

@@ -75,13 +75,13 @@ function buildRollForwardResult({ name }: SpliceNode, rollForwardStatus: RollFor
     `${name}: ${message}`,
     '',
     `  Splice         ${version ?? 'unknown: the validator app does not say its version'}`,
-    `  follows        ${caughtUp.now ?? 'unknown'}`,
+    `  synchronizer   ${caughtUp.now ?? 'unknown'}`,
     `  caught up      ${caughtUp.message}`,
     `  successor      ${successor ?? announced.message}`,
     `  active serial  ${announced.serial}`,
     ...(steps.length === 0 ? [] : ['', ...formatSteps(steps)]),
   ];
-  return { code, data: data, text, ...(status && { status: status }) };
+  return { code, data, text, ...(status && { status }) };
 }
 
 type Verdict = Pick<LedgerCommandResult, 'code' | 'status'> & { readonly message: string };
@@ -94,19 +94,19 @@ function computeRollForwardVerdict({ announced, caughtUp, successor }: RollForwa
       : {
           code: 'NOT_ANNOUNCED',
           message:
-            'Scan names no successor. If the network is lost, run this again when the super validators name one.',
+            'Scan names no successor network yet. If the network is lost, run this again when the super validators name one.',
         };
   }
   if (now !== undefined && getSynchronizerSerial(now) >= getSynchronizerSerial(successor))
-    return { code: 'ROLLED_FORWARD', message: 'it has moved to the successor already.' };
+    return { code: 'ROLLED_FORWARD', message: 'it has already moved to the successor network.' };
   if (state === 'unknown')
     return { code: 'UNKNOWN', status: 'unknown', message: 'it is not known whether its participant has caught up.' };
   return state === 'yes'
-    ? { code: 'READY', message: 'it can move to the successor.' }
+    ? { code: 'READY', message: 'it is ready to move to the successor network.' }
     : {
         code: 'CATCHING_UP',
         status: 'violation',
-        message: 'wait, and run this again: its participant still receives events.',
+        message: 'not ready: its participant is still receiving events. Wait, and run this again.',
       };
 }
 
@@ -126,7 +126,7 @@ function buildRollForwardSteps(currentSynchronizerId: string | undefined, succes
     },
     {
       title:
-        'If not, in a Canton console of the participant, with sequencerSuccessors as the super validators have written it:',
+        'If not, in a Canton console of the participant, with sequencerSuccessors as the super validators have announced it:',
       lines: [
         `val now = ${id}.tryFromString("${currentSynchronizerId ?? 'ID_OF_THE_OLD_SYNCHRONIZER'}")`,
         `val next = ${id}.tryFromString("${successorSynchronizerId}")`,
@@ -182,7 +182,7 @@ async function fetchAnnouncedSuccessor(
     if (status !== 200) return toUnknownAnnouncement(`unknown: Scan answered ${status}. Give --successor`, serial);
     const { rollForwardLsu } = RollForward.parse(JSON.parse(body.toString()));
     const successor = rollForwardLsu?.successorPhysicalSynchronizerId;
-    return { successor, message: 'none, says Scan', isUnknown: false, serial };
+    return { successor, message: 'none announced by Scan', isUnknown: false, serial };
   } catch (error) {
     if (error instanceof LedgerholdError)
       return toUnknownAnnouncement(`unknown: Scan does not answer (${error.name})`, serial);
@@ -223,10 +223,10 @@ function deriveCatchUpStatusFromSamples(
 ): CatchUpStatus {
   const { synchronizer: now, newest } = after;
   const isStill = before.synchronizer === now && before.microseconds === after.microseconds;
-  const last = `the newest event is of ${newest.toISOString()}`;
+  const last = `the newest is from ${newest.toISOString()}`;
   return isStill
-    ? { state: 'yes', message: `yes: nothing came for ${formatCount(seconds, 'second')}, and ${last}`, now, newest }
-    : { state: 'no', message: `no: events still come, and ${last}`, now, newest };
+    ? { state: 'yes', message: `yes: no new event for ${formatCount(seconds, 'second')}, and ${last}`, now, newest }
+    : { state: 'no', message: `no: events are still arriving, and ${last}`, now, newest };
 }
 
 function parseWatchSeconds(optionValue: LedgerCommandOptions[string]): number {

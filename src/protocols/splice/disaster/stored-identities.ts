@@ -29,7 +29,7 @@ export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fa
   if (stored === undefined) return fail(explainMissingIdentities([...databases.values()]));
   if (another !== undefined) {
     const names = nodes.map(([database]) => database).join(', ');
-    fail(`it has several participants, in the databases ${names}`, 'Dump one of them alone, with `pg_dump`.');
+    fail(`it has several participants, in the databases ${names}`, 'Dump only one of them, with `pg_dump`.');
   }
   return {
     id: `PAR::${getNodeId(stored)}`,

@@ -83,9 +83,9 @@ describe('lightning replica', () => {
 
   test.each([
     { args: [], message: /no node was given/ },
-    { args: ['--reference', 'a=x'], message: /it is NAME=PORT/ },
-    { args: ['--node', `../x=${'0'.repeat(64)}`], message: /it is NAME=PIN/ },
-    { args: ['--node', `a=${'0'.repeat(64)}`, '--listen', 'here'], message: /it is HOST:PORT/ },
+    { args: ['--reference', 'a=x'], message: /it must be NAME=PORT/ },
+    { args: ['--node', `../x=${'0'.repeat(64)}`], message: /it must be NAME=PIN/ },
+    { args: ['--node', `a=${'0'.repeat(64)}`, '--listen', 'here'], message: /it must be HOST:PORT/ },
     { args: ['--node', `a=${'0'.repeat(64)}`, '--compact-at', '-1'], message: /greater than 0/ },
   ])('lightning replica rejects the invalid arguments $args', async ({ args, message }) => {
     await expect(started(args)).rejects.toThrow(message);

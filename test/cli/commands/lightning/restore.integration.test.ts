@@ -99,7 +99,7 @@ async function ship(vault: string, version: number) {
   }
 }
 
-const statusOf = (replica: ReplicaStatus) => toStatusResult(evaluateReplicaStatus(replica));
+const statusOf = (replica: ReplicaStatus) => toStatusResult(evaluateReplicaStatus(replica), ['--testnet']);
 
 describe('lightning restore', () => {
   test('lightning restore puts the newest database on a new machine, and blocks writes by the old node', async () => {
@@ -322,7 +322,7 @@ describe('a replica that has seen evidence of a newer state', () => {
     expect(await on('new', 'restore')).toMatchObject({
       isStopped: false,
       warnings: [expect.stringContaining('cannot know how the old node ended')],
-      steps: expect.arrayContaining([expect.stringContaining('Hear every peer before any close')]),
+      steps: expect.arrayContaining([expect.stringContaining('Hear from every peer before you close any channel')]),
     });
   });
 });
@@ -430,6 +430,19 @@ describe('lightning status', () => {
   ])('lightning status has a distinct exit code for the state %j', (more, outcome) => {
     const { version, ...rest } = { ...found, ...more };
     expect(statusOf({ ...rest, ...(version !== undefined && { version }) })).toMatchObject(outcome);
+  });
+
+  test('lightning status starts with its verdict, and fits in five lines when all is well', () => {
+    const vault = { url: 's3://backups', checkedAt: '2026-01-02T00:00:00Z', newest: 3, next: 1 };
+    const { text } = statusOf({ ...found, changedAt: vault.checkedAt, perWrite: { p50: 1, p99: 2 }, vault });
+    expect(text[0]).toBe(`The replica has every change of shop: version ${found.version}.`);
+    expect(text).toHaveLength(5);
+  });
+
+  test('lightning status gives a disconnected node a next step with the arguments of lightningd', () => {
+    const { text } = statusOf({ ...found, connected: false });
+    expect(text[0]).toContain('shop is not connected to its replica');
+    expect(text[1]).toContain('`ledgerhold lightning check -- --testnet`');
   });
 
   test('lightning status raises an alarm that says what to do', () => {

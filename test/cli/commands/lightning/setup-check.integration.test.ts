@@ -22,6 +22,7 @@ import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
+import { findPluginPath } from '../../../../src/features/lightning/use-cases/setup.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { startReplica } from '../../../fakes/lightning/replica.ts';
@@ -92,6 +93,14 @@ describe('lightning setup and check', () => {
     file.close();
   };
 
+  test('lightning setup from the Linux archive names the plugin launcher that uses the bundled Node.js', () => {
+    const root = join(home, 'lib/ledgerhold');
+    expect(findPluginPath(root)).toBe(join(root, 'dist/ledgerhold-lightning-plugin.js'));
+    mkdirSync(join(root, 'node/bin'), { recursive: true });
+    writeFileSync(join(root, 'node/bin/node'), '');
+    expect(findPluginPath(root)).toBe(join(home, 'bin/ledgerhold-lightning-plugin'));
+  });
+
   test('running lightning setup again keeps its key, which only the owner can read', async () => {
     const first = await run(defineSetup, '--node', 'alice');
     expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.data['pin'])}`);
@@ -111,7 +120,7 @@ describe('lightning setup and check', () => {
     const another = await run(defineSetup, '--replica', `replica:9000=${'cd'.repeat(32)}`);
     expect(another.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.*\n.*an old state/);
     const renamed = await run(defineSetup, '--node', 'bob');
-    expect(renamed.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.* keeps of alice.*\n.*an old state/);
+    expect(renamed.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.* its copy of alice.*\n.*an old state/);
     await expect(run(defineSetup, '--replica', 'somewhere')).rejects.toThrow('HOST:PORT=PIN');
     await expect(run(defineSetup, '--replica', `a:1=${pin}`, '--replica', `b:1=${pin}`)).rejects.toThrow('once');
   });
@@ -178,7 +187,7 @@ describe('lightning setup and check', () => {
     await run(defineSetup, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
     expect(await run(definePreStartCheckCommand)).toMatchObject({
       exit: 1,
-      data: { problems: [expect.stringContaining('has another key')] },
+      data: { problems: [expect.stringContaining('has a key that does not match the pin')] },
     });
   });
 
@@ -252,7 +261,7 @@ describe('lightning setup and check', () => {
     expect(await check(secret)).toEqual({ problems: [], open: [] });
     expect(await check()).toEqual(refused(/hsm_secret is missing.*--only hsm-secret/));
     expect(await check(randomBytes(32))).toEqual(refused(/is the secret of the node 0.*Move it to another folder/));
-    expect(await check(randomBytes(31))).toEqual(refused(/has no form that lightningd reads/));
+    expect(await check(randomBytes(31))).toEqual(refused(/is not in a format that lightningd reads/));
     expect(await check(randomBytes(73))).toEqual({ problems: [], open: [expect.stringContaining('passphrase')] });
     expect(await check(undefined, '--subdaemon=hsmd:remote')).toEqual({
       problems: [],

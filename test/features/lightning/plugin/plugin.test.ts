@@ -96,7 +96,7 @@ describe('the Lightning plugin', () => {
     while (node.log.length < 4) await turn();
     expect(node.version).toBe(1);
     const waits = 'this node waits, and nothing is lost: the replica does not answer. Start it.';
-    const ifLost = expect.stringMatching(/lost for good: end lightningd with SIGTERM/);
+    const ifLost = expect.stringMatching(/lost for good: stop lightningd with SIGTERM/);
     expect(node.log).toEqual([waits, ifLost, waits, ifLost]);
     // The same again comes a minute later.
     expect(waited).toBeGreaterThanOrEqual(60_000);

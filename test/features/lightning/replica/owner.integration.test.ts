@@ -37,7 +37,7 @@ describe('a replica’s copy belongs to one node_id', () => {
       await replica.start();
 
       const other = await replica.connect();
-      const refusal = `keeps the node ${FIRST_ID} as alice, and this database belongs to ${OTHER_ID}`;
+      const refusal = `stores the node ${FIRST_ID} as alice, and this database belongs to ${OTHER_ID}`;
       await expect(other.report({ nodeId: OTHER_ID, version: 900 })).rejects.toThrow(refusal);
       await expect(other.upload(writeDatabase(replica.folder, OTHER_ID, 900))).rejects.toThrow(refusal);
       expect(await other.status()).not.toHaveProperty('newerVersion');
@@ -52,7 +52,7 @@ describe('a replica’s copy belongs to one node_id', () => {
     await first.append(createFirstWrite(FIRST_ID));
     await first.close();
     const other = await replica.connect({ lease: 5 });
-    await expect(other.report({ nodeId: OTHER_ID })).rejects.toThrow('keeps the node');
+    await expect(other.report({ nodeId: OTHER_ID })).rejects.toThrow('stores the node');
     expect(await other.status()).toMatchObject({ lease: 1 });
   });
 });

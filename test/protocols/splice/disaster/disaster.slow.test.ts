@@ -56,7 +56,7 @@ describe('the day on which a validator is lost', () => {
     expect(first?.json['partyHintSource']).toMatch(/^read from validator-app of /);
     const planned = await fixture.run(['restore', 'plan', '--out', 'old.json']);
     expect(planned.stdout + planned.stderr).toMatch(
-      /for which `splice recover` gave out .* do not restore this backup/,
+      /`splice recover` named .* as the replacement .* do not restore this backup/,
     );
     const { keys } = JSON.parse(await readFile(join(fixture.folder, 'a.json'), 'utf8')) as {
       keys: { keyPair: string }[];

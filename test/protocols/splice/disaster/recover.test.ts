@@ -161,7 +161,9 @@ describe('splice recover', () => {
     };
     expect(await check(dump.id)).toEqual([]);
     const { data } = await recover.run(nodeWith(), fixture.ports({}, holding(dump)));
-    const warning = expect.stringMatching(/participant alice, .* gave out alice-20261223 .* do not restore/);
+    const warning = expect.stringMatching(
+      /named alice-20261223 as the replacement of its participant alice .* do not restore/,
+    );
     expect(await check(dump.id)).toEqual([warning]);
     expect(await check(dump.id.replace('PAR::', ''))).toEqual([warning]);
     expect(await check(data['participant'])).toEqual([]);

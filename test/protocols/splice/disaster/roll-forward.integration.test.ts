@@ -72,9 +72,7 @@ describe('splice roll-forward', () => {
     expect({ code, status }).toEqual({ code: 'READY', status: undefined });
     expect(data).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
     expect(text.join('\n')).toContain(`PhysicalSynchronizerId.tryFromString("${NEW}")`);
-    expect(text.join('\n')).toContain(
-      'nothing came for 0 seconds, and the newest event is of 2026-12-23T19:12:02.000Z',
-    );
+    expect(text.join('\n')).toContain('no new event for 0 seconds, and the newest is from 2026-12-23T19:12:02.000Z');
   });
 
   test.each([
