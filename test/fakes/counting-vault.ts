@@ -17,7 +17,7 @@ export class CountingVault extends MemoryVault {
     return true;
   }
 
-  /** Writes like somebody who does not keep to the rules of a vault. */
+  /** Overwrites an object, which a real vault never does. */
   overwrite(key: string, body: Uint8Array): void {
     if (!this.objects.has(key)) this.#keys.splice(this.#countKeysUpTo(key), 0, key);
     this.objects.set(key, Uint8Array.from(body));

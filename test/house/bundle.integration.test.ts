@@ -15,7 +15,7 @@ describe('the CLI’s bundle', () => {
   let outputs: Metafile['outputs'] = {};
   const program = () => join(dir, 'dist/ledgerhold.js');
 
-  // By a process of its own: esbuild mistakes Jest's realm for a broken one. Far from any node_modules.
+  // Bundled in a child process, because esbuild fails in Jest's realm, and in a folder without node_modules above it.
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), 'ledgerhold-bundle-'));
     writeFileSync(

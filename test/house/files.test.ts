@@ -57,7 +57,7 @@ interface Locked {
 
 const locked = () => json<{ packages: Record<string, Locked> }>('package-lock.json').packages;
 
-/** Runtime dependencies and theirs, as far as they are hoisted: every one that a user installs. */
+/** The packages that a user installs: the runtime dependencies, and their hoisted dependencies. */
 function runtimePackages(): Set<string> {
   const names = Object.entries(locked())
     .filter(([path, { dev, optional }]) => path !== '' && dev !== true && optional !== true)

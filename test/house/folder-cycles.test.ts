@@ -4,14 +4,14 @@ import { describe, expect, test } from '@jest/globals';
 
 const root = resolve(import.meta.dirname, '../..');
 
-/** What the files of a folder import from this repository. */
+/** The files of this repository that a file imports. */
 function imports(file: string): string[] {
   const text = readFileSync(join(root, file), 'utf8');
   const named = [...text.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g)].map(([, name = '']) => name);
   return named.map((name) => relative(root, resolve(root, dirname(file), name)));
 }
 
-/** For each subject of a layer, the other subjects of that layer that it imports. The layer's root is nobody's subject. */
+/** For each subfolder of a layer, the sibling subfolders that it imports. Files in the layer's root are ignored. */
 function knownBy(layer: string): Map<string, Set<string>> {
   const subjectOf = (path: string) =>
     path.startsWith(`${layer}/`) ? path.slice(layer.length).split('/').slice(1, -1)[0] : undefined;

@@ -6,7 +6,7 @@ import { listSeeds } from '../support/seeds.ts';
 /** The gate runs a fifth of the other models' seeds, but all of these. */
 const MIN_LIVES = 2000;
 
-/** For a machine that has others to do, and for `LEDGERHOLD_TIMES=10`. */
+/** Long enough for a busy machine, and for `LEDGERHOLD_TIMES=10`. */
 const TIMEOUT_MS = 3_600_000;
 
 const isOneLife = process.env['SEED'] !== undefined;
@@ -25,7 +25,7 @@ test(
     const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
     expect(lives).toBe(seeds.length);
-    // Lives in which something never happens say nothing about it.
+    // An event that almost never happens in the scenarios is not tested by them.
     const rare = Object.entries(counts).filter(([, count]) => count < 10);
     expect(isOneLife ? [] : rare).toEqual([]);
   },

@@ -1,6 +1,6 @@
 import { deflateSync, zstdCompressSync } from 'node:zlib';
 
-/** One entry of a table of contents to write; with rows it has data. */
+/** A table-of-contents entry. It gets a data block if it has `rows` or `blobs`. */
 export interface WrittenEntry {
   readonly kind: string;
   readonly schema?: string;
@@ -30,7 +30,7 @@ const encodeInt = (value: number): Buffer => {
 const encodeString = (value: string | null): Buffer =>
   value === null ? encodeInt(-1) : Buffer.concat([encodeInt(Buffer.byteLength(value)), Buffer.from(value)]);
 
-/** `pg_dump`'s custom format, written a second time by its description, to have the versions that are not at hand. */
+/** An independent writer of `pg_dump`'s custom format, for archive versions that no installed `pg_dump` writes. */
 export function writeArchive({ minor, compression, entries }: WrittenArchive): Buffer {
   const head = Buffer.concat([
     Buffer.from('PGDMP'),

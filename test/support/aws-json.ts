@@ -4,7 +4,7 @@ import { type Loopback, readRequestBody, serve } from './loopback.ts';
 /** Answers an operation of a service that speaks AWS's JSON protocol. */
 export type JsonOperation = (input: never) => unknown;
 
-/** An error as such a service tells it. */
+/** Thrown by an operation to send an AWS error response. */
 export class ServiceFault extends Error {
   readonly status: number;
   constructor(name: string, message = `the fake says ${name}`, status = 400) {
@@ -14,10 +14,10 @@ export class ServiceFault extends Error {
   }
 }
 
-/** The answer is lost after the call took effect. */
+/** Thrown by an operation to drop the connection after the call took effect. */
 export class AnswerLost extends Error {}
 
-/** AWS services on loopback, by the names of their operations, for real SDK clients. Signatures are not checked. */
+/** Serves these operations on loopback, for real SDK clients. Signatures are not checked. */
 export function serveAwsJson(operations: Readonly<Record<string, JsonOperation>>): Promise<Loopback> {
   return serve(async (request: IncomingMessage, response: ServerResponse) => {
     const operation = String(request.headers['x-amz-target']).split('.').at(-1) ?? '';

@@ -1,11 +1,11 @@
-/** A source in pieces of `size` bytes. */
+/** Streams `bytes` in chunks of `size` bytes. */
 export async function* splitIntoChunks(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
   for (let from = 0; from < bytes.length; from += size) yield bytes.subarray(from, from + size);
 }
 
 export async function collect(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = [];
-  // A chunk is valid until the next is asked for.
+  // Copied, because the source may reuse its buffer for the next chunk.
   for await (const bytes of source) all.push(new Uint8Array(bytes));
   return Buffer.concat(all);
 }

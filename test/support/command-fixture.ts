@@ -18,16 +18,16 @@ type RecordPorts = Parameters<typeof createLedgerRecords>[1];
 export interface CommandFixture extends AsyncDisposable {
   readonly folder: string;
   readonly vault: MemoryVault;
-  /** What was said to the person while the verb ran. */
+  /** The notes and warnings that the command printed. */
   readonly messages: string[];
   ports(options?: LedgerCommandPorts['options'], more?: Partial<DumpCommandPorts>): DumpCommandPorts;
-  /** The records of a machine that differs in this. */
+  /** The ledger's records, with some ports replaced. */
   recordsWith(more: Partial<RecordPorts>): LedgerCommandPorts['records'];
-  /** Forgets all but the keys. */
+  /** Empties the vault, the messages and the folder. Keeps the keys. */
   clear(): Promise<void>;
 }
 
-/** What a ledger's verbs get, with a vault in memory, real keys, and files in a folder of their own. */
+/** Creates the ports for a ledger's own commands: an in-memory vault, real keys and a temporary folder. */
 export async function createCommandFixture(
   ledger: string,
   now = () => new Date('2026-12-23T23:10:00.000Z'),

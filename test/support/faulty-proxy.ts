@@ -2,7 +2,7 @@ import { Agent, type ClientRequest, type IncomingMessage, type ServerResponse, r
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serve } from './loopback.ts';
 
-/** What becomes of a request: refused before the server has seen it, or its answer lost after the server has done it. */
+/** A fault for one request. With `after` or `in the answer`, the server has already executed the request. */
 export type ProxyFault =
   | 'busy'
   | 'busy after'
@@ -17,25 +17,27 @@ export const PROXY_FAULTS: readonly ProxyFault[] = [
   ...(['error in 200', 'error in 200 after'] as const),
 ];
 
-/** How the way to one bucket is. */
+/** The faults and the latency of the connection to one bucket. */
 export interface LinkBehavior {
   /** The fault of the next request, if it has one. */
   readonly fault?: () => ProxyFault | undefined;
-  /** So long each request takes longer. Milliseconds. */
+  /** Extra latency for each request. */
   readonly slowMs?: number;
 }
 
-/** A way to an S3 server, bucket by bucket, that a test can spoil. */
+/** A proxy in front of an S3 server that injects faults, separately for each bucket. */
 export interface FaultyProxy extends AsyncDisposable {
   readonly endpoint: string;
-  /** Requests that met a fault, by which. */
+  /** How often each fault was injected. */
   readonly met: ReadonlyMap<ProxyFault, number>;
   set(bucket: string, line: LinkBehavior): void;
-  /** Once so many requests for a bucket have come, no other one of them is on its way while `act` is done; then they go on. */
+  /**
+   * After this many requests to a bucket, runs `act` with no request in flight, and then lets requests through again.
+   */
   after(bucket: string, requests: number, act: () => Promise<void>): void;
 }
 
-/** What stands between the test and `origin`, which sees the host that the requests were signed for. */
+/** Starts a proxy to `origin`. It keeps the Host header, so that request signatures stay valid. */
 export async function startFaultyProxy(origin: string): Promise<FaultyProxy> {
   const lines = new Map<string, LinkBehavior>();
   const met = new Map<ProxyFault, number>();
@@ -70,7 +72,7 @@ export async function startFaultyProxy(origin: string): Promise<FaultyProxy> {
   };
 }
 
-/** Lets requests through, and once does something with none of them under way. */
+/** Counts requests. At the limit, it waits for those in flight and runs `act` once. */
 class Gate {
   #left: number;
   #act: (() => Promise<void>) | undefined;
@@ -121,7 +123,7 @@ async function handleRequest(
   outgoing.write(body.subarray(0, body.length / 2), () => outgoing.destroy());
 }
 
-/** S3 begins to answer some calls before it has done them: of these an error comes with status 200. */
+/** S3 starts its response to copies and multipart completions early, so their errors come with status 200. */
 const getErrorStatus = ({ method, headers, url = '' }: IncomingMessage): number =>
   'x-amz-copy-source' in headers || (method === 'POST' && url.includes('uploadId=')) ? 200 : 500;
 

@@ -10,8 +10,8 @@ const decodeText = (bytes: Uint8Array | undefined): string => Buffer.from(bytes 
 export const parseStoredJson = <T>(objects: Objects, key: string): T => JSON.parse(decodeText(objects.get(key))) as T;
 
 /**
- * Changes a document as somebody with the signing key can: everything that cites it is linked and signed anew, so that
- * only its content is a lie.
+ * Changes a document as an attacker with the signing key could. Every document that refers to it gets the new digest
+ * and a new signature, so only the content is wrong.
  */
 export const forgeDocument = <T extends object>(
   objects: Objects,

@@ -1,12 +1,12 @@
 import { createServer, request } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 
-/** What a company's proxy does: it alone knows the way, and here every host is this machine. */
+/** A corporate HTTP proxy. It resolves every host name to this machine. */
 export interface ForwardProxy extends AsyncDisposable {
   readonly port: number;
-  /** What it was asked for, in order: `GET http://…` or `CONNECT host:port`, and behind it the login that was given. */
+  /** The requests, in order: `GET http://…` or `CONNECT host:port`, followed by the Proxy-Authorization header. */
   readonly asked: string[];
-  /** With this status it refuses all further calls. */
+  /** If set, all further requests are refused with this status. */
   refuse: number | undefined;
 }
 

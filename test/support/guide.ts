@@ -20,10 +20,10 @@ export function readCodeBlocks(page: string, language: string, section?: string)
 interface GuideOptions {
   /** Where the page's config is. Default: its first YAML block. */
   readonly section?: string;
-  /** The page's addresses and paths, each with the test's own. */
+  /** Maps the page's example addresses and paths to the test's own. */
   readonly places?: Readonly<Record<string, string>>;
   readonly env?: Readonly<Record<string, string>>;
-  /** What the folder has before `init`, by name. */
+  /** Files to create before `init`, by name. */
   readonly files?: Readonly<Record<string, string>>;
   /** Further programs on PATH, by name. */
   readonly programs?: Readonly<Record<string, string>>;

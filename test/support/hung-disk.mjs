@@ -1,5 +1,5 @@
-// Loaded before the program: what is written below $HUNG never ends, and a thread waits for it as for a dead mount: nobody
-// reads the pipe $PIPE that is opened for writing in its stead. Waits pass $HASTE times as fast.
+// Preloaded with --import. Creating a file below $HUNG blocks a thread for ever, as on a dead mount: it opens the named
+// pipe $PIPE instead, which nobody reads. Timers run $HASTE times as fast.
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';

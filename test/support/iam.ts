@@ -6,7 +6,7 @@ import { listRolePermissions, shortenConstructPath } from '../../scripts/role-pe
 export const ACCOUNT = '111111111111';
 export const REGION = 'eu-central-1';
 
-/** One call of one role. */
+/** An AWS API call made by one role. */
 export interface Call {
   readonly role: string;
   readonly action: string;
@@ -17,13 +17,15 @@ export interface Call {
   readonly context?: Readonly<Record<string, string>>;
 }
 
-/** Decides calls by the policies that are to be deployed; rejects if a call cannot be judged. */
+/** Resolves to whether the app's policies allow a call. Rejects if the simulation fails. */
 export type Iam = (call: Call) => Promise<boolean>;
 
-/** Reads the policies of an app, its resources being deployed to `ACCOUNT` under names made of their paths. */
+/**
+ * Simulates an app's policies as if it were deployed to `ACCOUNT`, with resources named after their construct paths.
+ */
 export function createIamSimulator(app: App): Iam {
   const roles = listRolePermissions(app);
-  // The same for every call, and long to read.
+  // Cached by role, because resolving a policy is slow.
   const policies = new Map<string, unknown>();
   const buckets = listBucketPolicies(app);
   return async ({ role, action, resource, account = ACCOUNT, context = {} }) => {
@@ -54,7 +56,7 @@ export function createIamSimulator(app: App): Iam {
         ...(isS3 && {
           resourcePolicy: account === ACCOUNT ? buckets.find(({ arn }) => resource.startsWith(arn))?.policy : OPEN,
         }),
-        // What CDK gives to every key: the account's own policies decide.
+        // CDK's default key policy, which leaves the decision to the account's IAM policies.
         ...(action.startsWith('kms:') && { resourcePolicy: buildPolicy([ACCOUNT_KEY_STATEMENT]) }),
       },
       {},
@@ -84,7 +86,7 @@ const listBucketPolicies = (app: App) =>
       return { arn: `arn:aws:s3:::${String(read(each.bucket))}`, policy: read(each.policyDocument) };
     });
 
-/** How a resource's ARN, and what `Ref` gives of it, are made of its name. */
+/** For each resource type: how to build its ARN from its name, and whether `Ref` returns that ARN. */
 const DEPLOYED: Readonly<Record<string, { readonly arn: (name: string) => string; readonly ref?: 'arn' }>> = {
   'AWS::S3::Bucket': { arn: (name) => `arn:aws:s3:::${name}` },
   'AWS::KMS::Key': { arn: (name) => `arn:aws:kms:${REGION}:${ACCOUNT}:key/${name}` },
@@ -116,9 +118,9 @@ const PSEUDO: Readonly<Record<string, string>> = {
   'AWS::URLSuffix': 'amazonaws.com',
 };
 
-/** Fills in what CloudFormation would. Throws for a kind of resource that it does not know. */
+/** Resolves references as CloudFormation would. Throws for an unknown resource type. */
 function createTokenResolver(stack: Stack): (value: unknown) => unknown {
-  // A stack may name what lies in another one of the app; its own come last, and so take precedence.
+  // A stack may refer to resources of another stack. Its own come last, and so take precedence.
   const found = [stack.node.root, stack].flatMap((scope) => scope.node.findAll());
   const resources = new Map(
     found

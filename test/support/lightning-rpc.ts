@@ -9,7 +9,7 @@ export type Answers = Record<
   { readonly result: unknown } | { readonly error: { code: number; message: string } }
 >;
 
-/** The folder of a node, with a socket that answers as lightningd does: JSON in several lines, then an empty one. */
+/** Creates a node folder with a fake `lightning-rpc` socket. As in lightningd, a blank line ends each JSON response. */
 export async function startLightningRpc(answers: Answers) {
   // A socket's path has at most 107 characters.
   const folder = await mkdtemp(join(tmpdir(), 'ln-'));

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import { type AddressInfo, createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
 
-/** A server on this machine that ends with its scope, whatever its connections do. */
+/** A server on 127.0.0.1. Disposing of it also closes its open connections. */
 export interface Loopback extends AsyncDisposable {
   readonly port: number;
   /** `http://127.0.0.1:port` */
@@ -12,7 +12,7 @@ export interface Loopback extends AsyncDisposable {
 /** May answer later. A handler that rejects leaves the caller without an answer. */
 export type Handler = (...args: Parameters<RequestListener>) => unknown;
 
-/** `port`: only for a server that must come back where it was. */
+/** Starts an HTTP server. Give `port` only to restart a server at its old address. */
 export const serve = (handler: Handler, port = 0): Promise<Loopback> =>
   listenOnLoopback(
     createServer((...args) => void handler(...args)),
@@ -23,7 +23,7 @@ export const serve = (handler: Handler, port = 0): Promise<Loopback> =>
 export const serveTls = (options: ServerOptions, handler: RequestListener): Promise<Loopback> =>
   listenOnLoopback(createTlsServer(options, handler), 'https');
 
-/** Whatever a connection is to be told or not told, below HTTP. */
+/** Starts a raw TCP server, for tests of broken or silent connections. */
 export function serveTcp(handler: (socket: Socket) => void): Promise<Loopback> {
   const sockets = new Set<Socket>();
   const server = createTcpServer((socket) => {

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Waits until a program ends. Returns the most memory that it had, in MB, with its threads. */
+/** Waits until a program ends, and returns its peak resident memory in MB. */
 export async function measurePeakMemory(program: ChildProcess): Promise<number> {
   let most = 0;
   while (program.exitCode === null && program.signalCode === null) {

@@ -2,8 +2,8 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
- * A folder of PostgreSQL's client programs for a config's `tools`, with a `pg_dump` that does something else; `$REAL` is
- * the real one. `pg_dump --version`, which is asked for first, answers as it should.
+ * Creates a folder for a config's `tools` whose `pg_dump` runs `script`. In it, `$REAL` is the real program. `pg_dump
+ * --version` still calls the real one.
  */
 export async function installMockPgDump(folder: string, realTools: string, script: string): Promise<string> {
   await mkdir(folder, { recursive: true });

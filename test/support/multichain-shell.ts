@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PROGRAM } from './cli/fixture.ts';
 
-/** Whether this machine has what the commands of the documents need. */
+/** Whether the programs that the manual's commands need are installed. */
 export const hasTools = ['age-keygen', 'openssl', 'curl', 'jq'].every(
   (tool) => spawnSync('which', [tool]).status === 0,
 );
 
-/** The commands for a shell in a document, in its order. */
+/** The `sh` code blocks of a Markdown page, in order. */
 export const extractShellBlocks = (markdown: string): string[] =>
   [...markdown.matchAll(/^ *```sh\n(.*?)^ *```/gms)].map(([, block = '']) => block);
 
-/** Calls a stand-in as `multichain-cli` calls a node. */
+/** A script that behaves like `multichain-cli`, and calls the mock node. */
 const renderCliScript = (port: string) => `#!/bin/sh
 port=${port}; shift
 case "$1" in -rpcport=*) port="\${1#-rpcport=}"; shift;; esac
@@ -23,20 +23,20 @@ jq -cn --arg method "$method" '{$method, params: $ARGS.positional, id: 1}' --arg
   curl --fail --silent --user "multichainrpc:$PASSWORD" --data-binary @- "http://127.0.0.1:$port"
 `;
 
-/** A home where `ledgerhold`, `multichain-cli` and `multichaind` are programs, for somebody who pastes commands. */
+/** A home folder with `ledgerhold`, `multichain-cli` and `multichaind` on PATH, for running the manual's commands. */
 export interface NodeShell extends AsyncDisposable {
   readonly home: string;
   /** Stops at the first command that fails. Resolves to what they print. */
   run(script: string): Promise<string>;
 }
 
-/** `port`: that of `multichain-cli` without `-rpcport`. */
+/** `port` is the one that `multichain-cli` uses without `-rpcport`. */
 export async function createNodeShell(port: string, password: string): Promise<NodeShell> {
   const home = await mkdtemp(join(tmpdir(), 'ledgerhold-by-hand-'));
   const programs = {
     ledgerhold: `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`,
     'multichain-cli': renderCliScript(port),
-    // The stand-in runs already.
+    // The mock node is already running.
     multichaind: '#!/bin/sh\n',
   };
   await mkdir(join(home, 'bin'));

@@ -1,4 +1,4 @@
-/** Numbers from a seed, as mulberry32 makes them. */
+/** A seeded random number generator (mulberry32). */
 export function createSeededRandom(seed: number) {
   let state = seed;
   const next = (): number => {

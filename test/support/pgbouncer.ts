@@ -18,7 +18,7 @@ const isInstalled = (): boolean => {
   }
 };
 
-/** Where Debian has it; a user's PATH often has not. */
+/** Debian installs it in /usr/sbin, which is often not on a user's PATH. */
 const withSbin = () => ({ ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` });
 
 /** `describe`, skipped by name where PgBouncer or PostgreSQL's server is not installed. */
@@ -26,7 +26,7 @@ export const describeWithPgBouncer: typeof describeWithPostgres = isInstalled()
   ? describeWithPostgres
   : (name, tests) => describe.skip(`${name} (PgBouncer is not installed)`, tests);
 
-/** A pooler before the server, which lets everybody in as the superuser. */
+/** Starts PgBouncer in front of `server`. It logs every client in as the superuser. */
 export async function startPgBouncer(server: ThrowawayPostgres, mode: 'transaction' | 'statement' | 'session') {
   const [port = 0] = await reserveFreePorts(1);
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-bouncer-'));

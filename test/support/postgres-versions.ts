@@ -12,21 +12,21 @@ const missing = MAJORS.filter(
   (major) => ![folders, servers].every((found) => found.some((each) => each.major === major)),
 );
 
-/** The version of a server that is started without asking for one; undefined where none is installed. */
+/** The major version that servers start with by default. Undefined if PostgreSQL is not installed. */
 export const usualMajor: number | undefined = servers[0]?.major;
 
-/** Is a version here only since it was fetched? Then a test can hide it. */
+/** Whether a version exists only in the download cache, so that a test can hide it. */
 export const isOnlyInCache = (major: number): boolean =>
   [...folders, ...servers].every((each) => each.major !== major || each.folder.startsWith(getCacheFolder(process.env)));
 
-/** The folder of a version's `pg_dump` and its kin. */
+/** The folder with a version's client programs, such as `pg_dump`. */
 export function getPostgresBin(major: number): string {
   const found: ToolFolder | undefined = folders.find((each) => each.major === major);
   if (found === undefined) throw new Error(`no programs of PostgreSQL ${major}: run scripts/install-postgres.sh`);
   return found.folder;
 }
 
-/** Skipped by name on a machine without all of them; there, where a commit is judged, their absence is a failure. */
+/** `describe`, skipped by name unless every supported version is installed, except in CI, where that is a failure. */
 export function describeWithEveryPostgres(name: string, tests: () => void): void {
   const without = `${name} (no PostgreSQL ${missing.join(', ')}: run scripts/install-postgres.sh)`;
   if (missing.length === 0) describe(name, tests);

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface ProcessInfo {
   readonly pid: number;
-  /** Words of the command line, with blanks between them. */
+  /** The command line, joined with spaces. */
   readonly line: string;
   readonly environment: string;
 }
 
-/** The processes of this machine, as `/proc` tells them; one that ends meanwhile is left out. */
+/** Lists this machine's processes from `/proc`. One that exits meanwhile is left out. */
 export async function listProcesses(): Promise<ProcessInfo[]> {
   const pids = (await readdir('/proc').catch(() => [])).filter((name) => /^\d+$/.test(name));
   const read = (pid: string, name: string) => readFile(`/proc/${pid}/${name}`, 'latin1').catch(() => '');
@@ -19,12 +19,12 @@ export async function listProcesses(): Promise<ProcessInfo[]> {
   return (await Promise.all(all)).filter(({ line }) => line !== '');
 }
 
-/** After so long something hangs. A machine that has others to do takes its time. */
+/** Long enough for a busy machine: only a real hang reaches it. */
 const POLL_TIMEOUT_MS = 300_000;
 
 /**
- * Resolves to what `look` gives once it gives something. Between two looks it pauses as long as one takes, at least
- * `pauseMs`: what it waits for needs the machine too.
+ * Calls `probe` until it returns a value. Pauses for as long as the last call took, and at least `pauseMs`, to leave
+ * processor time for the awaited work.
  */
 export async function pollUntilDefined<T>(look: () => Promise<T | undefined>, what: string, pauseMs = 2): Promise<T> {
   for (const end = performance.now() + POLL_TIMEOUT_MS; ; ) {

@@ -14,7 +14,7 @@ import { pollUntilDefined } from './processes.ts';
 
 const PROGRAM = join(import.meta.dirname, '../fakes/multichain/replica.ts');
 
-/** What the config says, where a test needs something else. */
+/** Overrides for the config. */
 interface Settings {
   readonly stop?: string;
   readonly start?: string;
@@ -23,13 +23,13 @@ interface Settings {
   readonly vault?: string;
 }
 
-/** A stand-in for a replica that runs as a process, and a folder from which it is backed up. */
+/** A mock MultiChain replica in its own process, and a folder with a config that backs it up. */
 export interface ReplicaFixture extends AsyncDisposable {
   readonly cwd: string;
   readonly data: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   isRunning(): Promise<boolean>;
-  /** The command that does this to the replica. */
+  /** The shell command that starts or stops the replica. */
   command(verb: 'start' | 'stop'): string;
   configure(commands: Settings): Promise<void>;
   cli(...args: string[]): Promise<CliResult>;

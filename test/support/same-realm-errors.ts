@@ -1,6 +1,6 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 
-/** Node's own errors are of another realm than a test's, and the SDK takes them for none: here they are made anew. */
+/** Recreates Node's own errors in Jest's realm. Otherwise they fail the SDK's `instanceof Error` check. */
 export function withSameRealmErrors(client: S3Client): S3Client {
   client.middlewareStack.add(
     (next) => (args) =>

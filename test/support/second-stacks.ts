@@ -24,7 +24,7 @@ export const NODE = {
   protocol: 'canton',
   components: { participant: { rds: 'p' }, mediator: { rds: 'm' } },
 };
-/** In a private network of its own, and so in a group of its own. */
+/** A node with its own VPC, and therefore its own stack group. */
 export const ISOLATED_NODE = {
   ...NODE,
   name: 'two',
@@ -52,7 +52,7 @@ export function createStacks(s3: object | null = S3) {
   return { app, main, second };
 }
 
-/** Without the `Fn::Join`s: what CloudFormation would make of it, with references in angle brackets. */
+/** Resolves `Fn::Join` as CloudFormation would, and shows references in angle brackets. */
 export function flattenIntrinsics(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(flattenIntrinsics);
   if (typeof value !== 'object' || value === null) return value;

@@ -1,6 +1,6 @@
 /**
- * The seeds of a model's runs: `usual` of them, `LEDGERHOLD_TIMES` times as many for a long look (`npm run test:model:long`), or the one that
- * `SEED` names, to see a failed run again.
+ * The seeds for a model test: 1 to `usual`, or `LEDGERHOLD_TIMES` times as many (`npm run test:model:long`). `SEED`
+ * selects a single one, to repeat a failed run.
  */
 export function listSeeds(usual: number): readonly number[] {
   const { SEED, LEDGERHOLD_TIMES = '1' } = process.env;

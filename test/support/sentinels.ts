@@ -3,10 +3,12 @@ import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 
-/** Random and of letters and digits, so that no escaping changes it; 48 bytes. */
+/** A random secret of 48 letters and digits, which no escaping can change. */
 export const createSentinel = (): string => `Sentinel${randomBytes(20).toString('hex')}`;
 
-/** Finds which of the secrets are in some bytes: as they are, as hexadecimal digits, as base64 at any offset. */
+/**
+ * Returns a function that names the secrets found in some bytes: as plain text, hexadecimal, or base64 at any offset.
+ */
 export function createSecretFinder(secrets: ReadonlyMap<string, string>): (bytes: Buffer) => string[] {
   const forms = [...secrets].map(([name, secret]) => [name, listEncodings(Buffer.from(secret))] as const);
   const findSecretNames = (bytes: Buffer) =>
@@ -16,7 +18,7 @@ export function createSecretFinder(secrets: ReadonlyMap<string, string>): (bytes
 
 function listEncodings(secret: Buffer): Buffer[] {
   const hex = secret.toString('hex');
-  // Digits at either end depend on what stands beside the secret.
+  // The characters at both ends depend on the neighbouring bytes, so they are cut off.
   const base64 = [0, 1, 2].map((shift) =>
     Buffer.concat([Buffer.alloc(shift), secret])
       .toString('base64')
@@ -25,25 +27,25 @@ function listEncodings(secret: Buffer): Buffer[] {
   return [secret, ...[hex, hex.toUpperCase(), ...base64].map((form) => Buffer.from(form))];
 }
 
-/** What is only compressed is as good as clear. */
+/** Compression does not hide a secret, so compressed bytes are searched unpacked too. */
 function tryDecompress(bytes: Buffer): Buffer[] {
   try {
     if (bytes.subarray(0, 4).toString('hex') === '28b52ffd') return [zstdDecompressSync(bytes)];
     if (bytes.subarray(0, 2).toString('hex') === '1f8b') return [gunzipSync(bytes)];
   } catch {
-    // Not whole yet, or not what it looks like: searched as it is.
+    // Incomplete, or not really compressed: only the raw bytes are searched.
   }
   return [];
 }
 
-/** Regular files below a folder: pipes and sockets would keep a reader waiting. One that goes meanwhile is left out. */
+/** Reads all regular files below a folder. Skips pipes and sockets, which would block. */
 export async function readAll(folder: string): Promise<{ name: string; bytes: Buffer }[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
   return Promise.all(files.map(async (name) => ({ name, bytes: await readLinkedFile(name) })));
 }
 
-/** What a file holds that still has its name once it was read; else nothing: a password is written to one without. */
+/** Reads a file. Returns no bytes if it is unlinked by then: passwords are deliberately written to unlinked files. */
 export async function readLinkedFile(name: string): Promise<Buffer> {
   const file = await open(name).catch(() => undefined);
   if (!file) return Buffer.alloc(0);

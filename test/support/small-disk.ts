@@ -7,7 +7,7 @@ import { describe } from '@jest/globals';
 
 const run = promisify(execFile);
 
-/** A file system of `size`, such as `64m`, at `folder`, until `work` ends. */
+/** Mounts a tmpfs of `size`, such as `64m`, at `folder` while `work` runs. */
 export async function withSmallDisk(folder: string, size: string, work: () => Promise<void>): Promise<void> {
   await mkdir(folder);
   await run('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', folder]);

@@ -6,10 +6,10 @@ import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { loadTestContext, type TestContextOptions } from './context.ts';
 import { generateKeys, runToyBackup } from './sets/toy-sets.ts';
 
-/** When the toy sets are sealed. */
+/** When the toy backups finish. */
 export const SEALED_AT = new Date('2026-11-01T00:00:00Z');
 
-/** A node with the name of the toy sets. Nothing listens at its database's address. */
+/** The node that the toy backups belong to. Nothing listens at its database's address. */
 export const SET_NODE =
   '{ name: toy-1, protocol: canton, every: 4 hours, components: { participant: { postgres: { url: "postgres://u@127.0.0.1:1/p" } } } }';
 

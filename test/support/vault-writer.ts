@@ -1,6 +1,6 @@
 /**
- * A process of its own that writes into a folder vault until it is killed: `node vault-writer.ts FOLDER`. It prints a
- * line before each object; the object under key K is the letter of K's number, 3 MB of it.
+ * A program that writes into a folder vault until it is killed: `node vault-writer.ts FOLDER`. It prints each run's
+ * number before writing it. A run's dump is the last digit of that number, repeated for 3 MB.
  */
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../src/core/ports.ts';
 import type { Timer } from '../../src/vault/members/idle-timeout.ts';
 
-/** Time that passes only when everything else waits for it, and then at once. */
+/** A virtual clock. `drive` jumps to the next timer whenever nothing else is left to run. */
 export class VirtualTime implements Timer {
   #now = 0;
   readonly #waiting = new Set<{ readonly at: number; readonly wake: () => void }>();
@@ -11,7 +11,7 @@ export class VirtualTime implements Timer {
     return this.#now;
   }
 
-  /** Where nobody is under way. */
+  /** Advances the clock without waking timers. Use it only while none is pending. */
   pass(seconds: number): void {
     this.#now += seconds * 1000;
   }
@@ -33,7 +33,7 @@ export class VirtualTime implements Timer {
     return promise;
   }
 
-  /** Lets time pass until the work has ended. Rejects if it never will. */
+  /** Fires timers until `work` settles. Rejects if it is stuck with no timer pending. */
   async drive<T>(work: Promise<T>): Promise<T> {
     let open = true;
     const close = () => {

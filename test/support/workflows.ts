@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 const FOLDER = join(import.meta.dirname, '../../dist/workflows');
 
-/** A workflow's definition as the build has written it; a fresh copy, to be spoilt at will. */
+/** Reads a workflow definition from `dist`. Each call returns a new copy, which a test may modify. */
 export function loadBuiltWorkflow(
   name: 'backup' | 'chain' | 'delivery' | 'drill' | 'member-delivery' | 'retention' | 'second-vault',
 ) {

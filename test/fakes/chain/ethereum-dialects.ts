@@ -6,7 +6,7 @@ export interface Behaviour {
   readonly version: string;
   readonly raw?: {
     readonly method: string;
-    /** Before the hexadecimal digits of an answer. */
+    /** The prefix of a hexadecimal result. */
     readonly prefix: string;
     /** Parses the block number parameter. Returns undefined if this client rejects its format. */
     readonly numberOf: (parameter: unknown) => number | undefined;

@@ -7,7 +7,7 @@ import { createRpcHandler, type RpcRequest } from './ethereum-answers.ts';
 import { DIALECTS, type Dialect } from './ethereum-dialects.ts';
 
 export interface EthereumNodeOptions {
-  /** Of one chain and in order; the first may have any number. */
+  /** Consecutive blocks of one chain. The first may have any number. */
   readonly blocks: readonly Uint8Array[];
   /** Default `geth`. */
   readonly dialect?: Dialect;
@@ -15,7 +15,7 @@ export interface EthereumNodeOptions {
   readonly head?: number;
   /** The finalized block. Undefined for a chain without finality. */
   readonly finalized?: number;
-  /** Default: as the dialect’s client says. */
+  /** Default: that of the dialect's client. */
   readonly version?: string;
   readonly limits?: Limits;
   /** How long a fault of silence lasts. Default 30,000. */
@@ -170,7 +170,7 @@ function sendHttpError(response: ServerResponse, status: number, text: string): 
   response.writeHead(status, { 'content-type': 'text/plain' }).end(text);
 }
 
-/** Fifty kilobytes that would unfold to fifty megabytes. */
+/** A decompression bomb: 50 kB that unpack to 50 MB. */
 function sendGzipBomb(response: ServerResponse): void {
   response.writeHead(200, { 'content-type': 'application/json', 'content-encoding': 'gzip' });
   response.end(gzipSync(Buffer.alloc(50 << 20, ' '), { level: 1 }));

@@ -3,12 +3,12 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 
 /**
- * A client of geth's command line that believes everything: `init` keeps the genesis, `import` appends the file to
- * `chain.rlp`, `version` says TOY_VERSION, and otherwise it serves TOY_HEAD as its newest block until it is told to end. TOY_REFUSES: an import of
- * bytes with this in hexadecimal ends as geth's does; TOY_STATELESS: it has no state; TOY_HANGS: an import
- * does not end by itself. TOY_LOG gets each command, TOY_COMMANDS its words.
- * As GoQuorum, `admin_importChain` appends too, but refuses bytes with TOY_REFUSES_ONCE the first time, and
- * `eth_getQuorumPayload` answers TOY_PAYLOAD. Like every client it makes itself a key.
+ * A fake geth that validates nothing. `init` stores the genesis, `import` appends the file to `chain.rlp`, `version`
+ * prints TOY_VERSION, and any other command serves TOY_HEAD as the newest block until it is stopped. Like every client,
+ * it creates a node key. TOY_REFUSES: an import that contains these hexadecimal bytes fails as in geth. TOY_STATELESS:
+ * the node has no state. TOY_HANGS: an import never ends. The file TOY_LOG gets each subcommand, and TOY_COMMANDS its
+ * arguments. As GoQuorum, `admin_importChain` appends too, but refuses the bytes in TOY_REFUSES_ONCE the first time,
+ * and `eth_getQuorumPayload` returns TOY_PAYLOAD.
  */
 const args = process.argv.slice(2);
 const getFlagValue = (flag: string): string => args[args.indexOf(flag) + 1] ?? '';

@@ -71,7 +71,7 @@ interface Running {
   readonly node: ModelNode;
   /** The node's home folder, which contains its spool. */
   readonly home: string;
-  /** What its plugin runs now. */
+  /** The worker that its plugin currently runs. */
   worker?: Worker;
   plugin?: Worker;
   /** The newest request of the node. */
@@ -97,7 +97,7 @@ export class FaultSimulation {
   #isSentTwice = false;
   #files = 0;
   #tag = 0;
-  /** The change that the node has sent and not committed. It makes it again, which leaves it where `check` would. */
+  /** The change that the node has sent but not committed. The node repeats it, which leaves it where `check` would. */
   #pending: { readonly tag: number; readonly statements: readonly string[]; isAnswered: boolean } | undefined;
   readonly #faults: Record<string, number> = {};
   readonly #harm: Violations = { lost: 0, replayed: 0, older: 0, different: 0, unstopped: 0, twice: 0 };

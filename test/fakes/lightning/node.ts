@@ -26,8 +26,8 @@ interface Answer {
 }
 
 /**
- * A model of lightningd: a real database, whose every change goes through a plugin first. `recordings.test.ts` holds it
- * against a real one.
+ * A model of lightningd: a real database, whose every change goes through a plugin first. `recordings.test.ts` compares
+ * it with a real node.
  */
 export class ModelNode {
   readonly #options: ModelNodeOptions;

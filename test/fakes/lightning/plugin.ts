@@ -13,7 +13,7 @@ const hangForever = (): Promise<never> => new Promise(() => {});
 
 /** Lets the I/O of an in-process worker stop when the worker is killed. */
 export interface WorkerLifecycle {
-  /** Passes a result on, or nothing any more after the worker was killed. */
+  /** Passes a result on. Never settles once the worker is killed. */
   readonly unlessKilled: <Result>(result: Promise<Result>) => Promise<Result>;
   /** Called once it is killed. */
   readonly onKill: (end: () => unknown) => void;

@@ -44,7 +44,7 @@ const readInfo = ({ node }: Member): Info => node.peek('getinfo') as Info;
 const isLocked = (member: Member): boolean => readInfo(member).unlocked_until === 0;
 const hasKey = ({ disk }: Member, address: string): boolean => disk.wallet.get(address)?.key !== undefined;
 
-/** So many outputs of one address make a node combine them. */
+/** A node combines an address's outputs once there are this many. */
 const COMBINE_FROM = 50;
 
 /** Nodes with blocks of their own. All that run are connected, but for those with a locked wallet. */

@@ -4,7 +4,7 @@ import { type Methods, Refusal } from './refusal.ts';
 
 /** Nodes that are connected: each sees the others, and what one sends reaches all that are there. */
 export interface Peers {
-  /** What a node answers in such a network; for `startNode`. `self`: the node, once it has started. */
+  /** The RPC methods of a node in this network, for `startNode`. `self` returns the node once it has started. */
   readonly methods: (self: () => MockMultiChainNode) => Methods;
   join(node: MockMultiChainNode): void;
   leave(node: MockMultiChainNode): void;

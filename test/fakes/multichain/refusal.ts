@@ -1,4 +1,4 @@
-/** An error that a node answers. */
+/** A JSON-RPC error response. */
 export class Refusal extends Error {
   readonly code: number;
   constructor(code: number, message: string) {
@@ -7,5 +7,5 @@ export class Refusal extends Error {
   }
 }
 
-/** What a node does, by method. */
+/** RPC handlers by method name. */
 export type Methods = Readonly<Record<string, (...params: readonly unknown[]) => unknown>>;

@@ -4,7 +4,7 @@ export interface RaftLog {
   /** Node ids by Raft id. Empty until a joining node hears of a cluster. */
   members: Readonly<Record<number, string>>;
   lastId: number;
-  /** The head when the log began. The log's blocks do not extend a chain that had another. */
+  /** The head when the log began. The log's blocks only extend a chain that had this head. */
   base: string;
 }
 

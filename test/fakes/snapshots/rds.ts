@@ -5,7 +5,7 @@ import { snapshotCalls } from './snapshots.ts';
 import { becomeAvailableAfter, type Handlers, holdStatus, type Lifecycle, type RdsState } from './state.ts';
 import { type Answer, AnswerLost, createRequestHandler, type Params, Refusal, serveQueryProtocol } from './wire.ts';
 
-/** One call as it came, and how it ended. */
+/** A received call and its outcome. */
 export interface LoggedCall {
   readonly action: string;
   readonly params: Params;

@@ -5,7 +5,7 @@ import { type AlarmName, getRunbookPath } from '../../../src/core/alarms/alarms.
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** The commands of one section of a runbook, a block each, as they are printed. */
+/** The `sh` blocks of one section of a runbook. */
 export async function readRunbookCommands(alarm: AlarmName, section: 'Look' | 'Do'): Promise<string[]> {
   const text = await readFile(join(ROOT, getRunbookPath(alarm)), 'utf8');
   const [, part = ''] = text.split(`## ${section}\n`);
@@ -15,20 +15,19 @@ export async function readRunbookCommands(alarm: AlarmName, section: 'Look' | 'D
   );
 }
 
-/** Somebody who knows the names of the network and the node, and has a shell with these programs. */
+/** The shell in which a runbook's commands run, and the values for their placeholders. */
 export interface RunbookReader {
   readonly env: NodeJS.ProcessEnv;
   readonly cwd: string;
-  /** What stands for a placeholder, by its name, such as `NETWORK`. */
+  /** Values by placeholder, such as `NETWORK`. */
   readonly knows: Readonly<Record<string, string>>;
-  /** What a runbook tells to take from the output of a command before, by the placeholder's name. */
+  /** By placeholder: a pattern that extracts its value from the output of earlier commands. */
   readonly finds?: Readonly<Record<string, RegExp>>;
 }
 
 /**
- * Types the commands of *Look* as they stand there, line by line in one shell, and takes what is to be put in only from
- * what was known or has been seen. Resolves to all that was seen. Rejects where a command fails, or nothing was seen that
- * could be put in.
+ * Runs the commands of the *Look* section in order, filling placeholders from `knows` and `finds`. Resolves to all
+ * their output. Rejects if a command fails, or if a pattern of `finds` does not match.
  */
 export async function runLookSection(alarm: AlarmName, reader: RunbookReader): Promise<string> {
   let seen = '';
@@ -49,7 +48,7 @@ function fillPlaceholders(command: string, { knows, finds = {} }: RunbookReader,
   });
 }
 
-/** Resolves to all that a command says. */
+/** Resolves to the command's stdout and stderr. */
 export async function runShellCommand(
   command: string,
   { env, cwd }: Pick<RunbookReader, 'env' | 'cwd'>,
@@ -59,7 +58,7 @@ export async function runShellCommand(
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => printed.push(chunk));
   const status = await new Promise<number | null>((resolve) => child.on('close', resolve));
   const text = Buffer.concat(printed).toString();
-  // What is proved not so, or unknown, is an answer of ours as well.
+  // Ledgerhold's exit codes 1 and 3 report a finding, which a runbook expects.
   const answers = command.startsWith('ledgerhold ') ? [0, 1, 3] : [0];
   if (!answers.includes(status ?? -1)) throw new Error(`${command}\nended with ${status}: ${text}`);
   return text;

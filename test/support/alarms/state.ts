@@ -6,7 +6,7 @@ export interface Datapoint {
   readonly value: number;
 }
 
-/** As CloudFormation has it. */
+/** The properties of an `AWS::CloudWatch::Alarm`. */
 export interface AlarmProperties {
   readonly AlarmName: string;
   readonly AlarmDescription: string;
@@ -24,14 +24,14 @@ export interface AlarmProperties {
   readonly TreatMissingData: string;
 }
 
-/** Alarms for each of these are made by other constructs than `LedgerBackup`. */
+/** Alarm scopes that belong to constructs other than `LedgerBackup`. */
 export const OTHER_STACK_SCOPES: readonly string[] = ['config', 'chain', 'members', 'drilled node', 'drills'];
 
-/** Which alarm of the table an alarm is: the one part of its name that is all in capital letters. */
+/** Extracts an alarm's kind, such as `RPO_EXCEEDED`: the upper-case part of its name. */
 export const parseAlarmKind = (alarmName: string): string =>
   /(?<=_|^)[A-Z]+(_[A-Z]+)*(?=_|$)/.exec(alarmName)?.[0] ?? alarmName;
 
-/** Metrics in lines of a log, by the embedded metric format's own specification. */
+/** Parses log lines in CloudWatch's embedded metric format. */
 export function parseEmbeddedMetrics(lines: readonly string[]): Datapoint[] {
   return lines.flatMap((line) => {
     const json = JSON.parse(line) as Record<string, unknown> & {
@@ -51,9 +51,8 @@ export function parseEmbeddedMetrics(lines: readonly string[]): Datapoint[] {
 }
 
 /**
- * What CloudWatch makes of these periods, oldest first, each with all that was emitted in it. The rules of the service
- * that our alarms need: a metric is its namespace, name and exact dimensions; a period without a value is what the alarm
- * says of missing data.
+ * Evaluates an alarm as CloudWatch does. `periods` has the datapoints of each period, oldest first. A metric must match
+ * in namespace, name and all dimensions. A period without a value follows `TreatMissingData`.
  */
 export function evaluateAlarm(alarm: AlarmProperties, periods: readonly (readonly Datapoint[])[]): 'ALARM' | 'OK' {
   const window = periods.slice(-alarm.EvaluationPeriods);

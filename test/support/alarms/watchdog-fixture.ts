@@ -40,7 +40,7 @@ export const createWatchedToyNode = (node = 'toy-1'): WatchedNode =>
     identities: IDENTITIES,
   });
 
-/** A deployed watchdog but for the deployment: its ports are those of AWS, over HTTP, and its numbers those of its log. */
+/** Runs the real watchdog handler with its AWS adapters against fakes on loopback. Metrics are read from its log. */
 export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [createWatchedToyNode()]) {
   const s3 = await startFaultyS3();
   const account = await startAwsAccount();
@@ -76,7 +76,7 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
   const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));
   const handler = serve(watchdog, run, createPorts, environment);
   const network = NetworkName.parse('toy-net');
-  /** One turn: all that it emitted, and all that it logged. */
+  /** Invokes the watchdog once. Resolves to its metrics and its other log lines. */
   const turn = async (): Promise<{ metrics: Datapoint[]; log: string[] }> => {
     const lines = await captureOutputLines(() =>
       handler({ network, snapshots: true, ofNetwork: true, nodes, keys: [IDENTITIES_KEY] }),

@@ -15,21 +15,23 @@ const run = promisify(execFile);
 
 /** A deployed network, as its watchdog sees it and as its operator does. */
 export interface WatchedNetwork {
-  /** One call of the deployed watchdog with what its schedule hands over: the alarms that it raises if it goes on so. */
+  /**
+   * Invokes the deployed watchdog as its schedule does. Resolves to the alarms that fire if its metrics stay the same.
+   */
   raised(): Promise<string[]>;
   /** All messages in the log of a step, by a part of its name, such as `RetainNode`. */
   outputOf(step: string): Promise<string[]>;
   /** `aws …`, with the answer as JSON. */
   aws<T>(...args: readonly string[]): Promise<T>;
   schedules(): Promise<Scheduled[]>;
-  /** Pauses the schedule, or lets it go on, as a person does in the console. */
+  /** Disables or enables a schedule, as an operator would in the AWS console. */
   setSchedule(schedule: Scheduled, State: 'ENABLED' | 'DISABLED'): Promise<void>;
-  /** What the watchdog is told of the network, such as the ARNs of its keys. */
+  /** The watchdog's environment variables, such as the ARNs of the keys. */
   readonly watched: Readonly<Record<string, string>>;
   readonly reader: Pick<RunbookReader, 'env' | 'cwd'>;
 }
 
-/** `nodes`: as in the config that was deployed; without them the operator has none to ask about. */
+/** `nodes` is the deployed config's list of nodes, for the operator's commands that need one. */
 export async function createWatchedNetwork(network: DeployedNetwork, nodes = ''): Promise<WatchedNetwork> {
   const reader = await setUpOperatorShell(network, nodes);
   const aws = createAwsCli(network.ministack);
@@ -74,7 +76,7 @@ export async function createWatchedNetwork(network: DeployedNetwork, nodes = '')
   };
 }
 
-/** `aws …` where the programs are that the suite brings. */
+/** Runs the AWS CLI that is installed with the emulators. */
 export const createAwsCli =
   ({ env, home }: Ministack): WatchedNetwork['aws'] =>
   async (...args) => {
@@ -85,7 +87,7 @@ export const createAwsCli =
     return stdout.trim() === '' ? undefined : JSON.parse(stdout);
   };
 
-/** Who was told to write the stack's outputs into the config (docs/deploy.md), with the commands that runbooks name. */
+/** Sets up a config with the stack's outputs (docs/deploy.md), and a PATH with the programs that runbooks use. */
 async function setUpOperatorShell(
   { ministack, app }: DeployedNetwork,
   nodes: string,
@@ -121,7 +123,7 @@ interface FunctionConfiguration {
   readonly Environment: { readonly Variables: Readonly<Record<string, string>> };
 }
 
-/** Lines of JSON. */
+/** Fetches the JSON lines of a log group. */
 async function fetchLogLines(aws: WatchedNetwork['aws'], group: string, since: number): Promise<string[]> {
   const { events } = await aws<{ events: { message: string }[] }>(
     'logs',
@@ -134,7 +136,7 @@ async function fetchLogLines(aws: WatchedNetwork['aws'], group: string, since: n
   return events.flatMap(({ message }) => message.split('\n')).filter((line) => line.startsWith('{'));
 }
 
-/** Those of the template that is deployed whose metrics are ours. */
+/** The deployed template's alarms on Ledgerhold's own metrics. */
 async function readDeployedAlarms({ ministack }: DeployedNetwork): Promise<AlarmProperties[]> {
   const template = await readFile(join(ministack.home, 'cdk.out', `${STACK}.template.json`), 'utf8');
   const { Resources } = JSON.parse(template) as { Resources: Record<string, { Type: string; Properties: unknown }> };

@@ -8,7 +8,7 @@ import type { AlarmProperties } from './state.ts';
 
 export const CREDENTIALS = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:credentials-AbCdEf';
 
-/** The stack of a network with these components at each of its nodes; the first one's source signs in with a secret. */
+/** Creates a stack from the components of each node. Each node's first component signs in with a secret. */
 export function createWatchedStack(
   network: string,
   nodes: Readonly<Record<string, readonly string[]>>,

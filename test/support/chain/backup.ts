@@ -20,7 +20,7 @@ export interface ChainBackup {
   readonly blocksPerFile: number;
 }
 
-/** One run of the real steps over real nodes, of which the first is the monitor and all must agree. */
+/** Runs the real chain workflow once against real nodes. The first node is the monitor, and all must agree. */
 export async function backUpChain(nodes: readonly GethNode[], backup: ChainBackup) {
   const { vault, keys, node, slot, compression, blocksPerFile } = backup;
   await initOrAssertVaultNetwork(vault, NETWORK);

@@ -7,13 +7,13 @@ import { generateKeys } from '../sets/toy-sets.ts';
 import { buildBranch } from './toy-network.ts';
 import { buildToyChain } from './writer.ts';
 
-/** A folder with a configuration of one chain whose node answers on loopback, and the command line in it. */
+/** A folder with the config of one chain, whose fake node listens on loopback. */
 export interface ChainCli extends AsyncDisposable {
   readonly cwd: string;
   readonly node: EthereumNode;
-  /** Runs a verb with `--json`. */
+  /** Runs a command with `--json`. */
   cli(...args: string[]): Promise<CliResult>;
-  /** Writes the configuration anew, with more of it. */
+  /** Rewrites the config, with `more` appended. */
   configure(more: string): Promise<void>;
 }
 

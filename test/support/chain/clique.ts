@@ -8,16 +8,16 @@ import { type GethNode, runGeth, startGeth } from './geth.ts';
 export interface CliqueNetwork {
   readonly nodes: readonly GethNode[];
   readonly genesis: string;
-  /** Starts a signer again that was stopped, and makes it known to the others. */
+  /** Restarts a stopped signer, and connects it to the others. */
   restart(n: number): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** On every command: a datadir that was made with one scheme is not opened with the other. */
+/** Every command needs it: geth refuses a datadir that was created with another scheme. */
 const SCHEME = '--state.scheme=hash';
 const CHAIN_ID = 13_374;
 
-/** Keys are made for it, and are worth nothing. `folder` is the caller's to remove. */
+/** Starts the network with throwaway keys. The caller removes `folder`. */
 export async function startClique(binary: string, folder: string): Promise<CliqueNetwork> {
   const password = join(folder, 'password');
   await writeFile(password, 'of this test');
@@ -102,7 +102,7 @@ async function connectPeers(nodes: readonly GethNode[]): Promise<void> {
 
 const forks = ['homestead', 'eip150', 'eip155', 'eip158', 'byzantium', 'constantinople', 'petersburg', 'istanbul'];
 
-/** Signers stand in the extra data in ascending order, between 32 bytes of vanity and 65 for a seal. */
+/** The extra data lists the signers in ascending order, between 32 bytes of vanity and 65 for a seal. */
 const buildCliqueGenesis = (signers: readonly string[]) => ({
   config: {
     chainId: CHAIN_ID,

@@ -6,7 +6,7 @@ const folder = process.env['LEDGERHOLD_FIXTURES'];
 /** A recorded chain file, such as `private-chains/qbft/chain-node0.rlp`. */
 export const getRecordingPath = (name: string): string => join(folder ?? '', name);
 
-/** Tests that need the recordings, or their name as skipped. */
+/** `describe`, skipped by name unless `LEDGERHOLD_FIXTURES` is set. */
 export const describeWithRecordings = (name: string, tests: () => void): void =>
   folder === undefined ? describe.skip(`${name} (LEDGERHOLD_FIXTURES is not set)`, tests) : describe(name, tests);
 

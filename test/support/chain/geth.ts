@@ -41,13 +41,13 @@ export function describeWithGeth(version: GethVersion, name: string, tests: (bin
 export interface GethNode {
   readonly url: string;
   readonly datadir: string;
-  /** One call; rejects if it is not answered with a result. */
+  /** Makes one JSON-RPC call. Rejects unless it returns a result. */
   ask(method: string, ...params: readonly unknown[]): Promise<unknown>;
-  /** Ends it in order; its datadir stays. */
+  /** Stops the node gracefully, and keeps its datadir. */
   stop(): Promise<void>;
 }
 
-/** What the program writes to standard output. Rejects with what it complains of. */
+/** Runs geth, and resolves to its stdout. Rejects with its stderr if it fails. */
 export async function runGeth(binary: string, args: readonly string[]): Promise<string> {
   const program = startProgram({ argv: [binary, ...args], environment: {} });
   const out = Buffer.concat(await Array.fromAsync(program.stdout as AsyncIterable<Buffer>)).toString();
@@ -61,7 +61,7 @@ export function startDev(binary: string, datadir: string): Promise<GethNode> {
   return startGeth(binary, datadir, ['--dev', '--cache', '128', '--nodiscover', '--maxpeers', '0']);
 }
 
-/** With everything that a test asks a node for, on ports of its own. */
+/** Starts geth on free ports, with all RPC namespaces that tests use. */
 export async function startGeth(binary: string, datadir: string, args: readonly string[]): Promise<GethNode> {
   const [port = 0, engine = 0] = await reserveFreePorts(2);
   const words = [
@@ -111,23 +111,23 @@ async function waitForRpc(program: SupervisedProgram, ask: () => Promise<unknown
   }
 }
 
-/** Until the node has block `number`. */
+/** Waits until the node has block `number`. */
 export async function waitForBlock(node: GethNode, number: number): Promise<void> {
   const has = async () => Number(await node.ask('eth_blockNumber')) >= number || undefined;
   await pollUntilDefined(has, `block ${number}`, 200);
 }
 
-/** The genesis of the chain in a datadir that no node has open, as `init` takes it. */
+/** Reads the genesis of a stopped node's datadir, in the format that `init` takes. */
 export const dumpGenesis = (binary: string, datadir: string): Promise<string> =>
   runGeth(binary, ['--datadir', datadir, 'dumpgenesis']);
 
-/** A folder that is gone with its scope. */
+/** A temporary folder that is removed on disposal. */
 export async function createTempFolder(): Promise<AsyncDisposable & { readonly path: string }> {
   const path = await mkdtemp(join(tmpdir(), 'ledgerhold-geth-'));
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }
 
-/** `count` transfers, one after the other, and one contract. */
+/** Deploys one contract, and then sends `count` transfers one by one. */
 export async function sendTransactions(node: GethNode, count: number): Promise<void> {
   const [from] = (await node.ask('eth_accounts')) as string[];
   const send = async (transaction: object) => {
@@ -141,7 +141,7 @@ export async function sendTransactions(node: GethNode, count: number): Promise<v
   };
   // Puts 1 into its storage and returns a word of code.
   await send({ data: '0x6001600055600160005260206000f3', gas: '0x30000' });
-  // Behind the addresses that are programs of the client’s own.
+  // The recipients start above the addresses of the precompiled contracts.
   for (let n = 0; n < count; n += 1)
     await send({ to: `0x${(0x1000 + n).toString(16).padStart(40, '0')}`, value: '0x1' });
 }

@@ -20,7 +20,7 @@ export interface NetworkCli extends AsyncDisposable {
   readonly cwd: string;
   /** Starts a monitor and the validators bank-1, bank-2 …, and writes the config for them. */
   start(nodes: readonly EthereumNodeOptions[], settings?: string): Promise<readonly EthereumNode[]>;
-  /** Runs a verb with `--json`, so many hours after block 0. */
+  /** Runs a command with `--json`, with the clock `hours` after block 0. */
   run(hours: number, ...args: string[]): Promise<{ exit: number; json: Record<string, unknown>; stderr: string }>;
 }
 

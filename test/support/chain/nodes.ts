@@ -11,11 +11,11 @@ export interface ObservedNode extends AsyncDisposable {
   readonly fake: EthereumNode;
   readonly node: ChainNode;
   readonly warnings: readonly string[];
-  /** Each pause that was made, in seconds; none of them takes any time. */
+  /** The requested pauses, in seconds. They are recorded and skipped. */
   readonly pauses: readonly number[];
 }
 
-/** A fake of a node, and the product's view of it, whose URL holds a secret. */
+/** Starts a fake node, and opens the real client for it with a secret in the URL. */
 export async function startObservedNode(
   options: EthereumNodeOptions,
   settings: Partial<ChainNodeSettings> & { readonly totalMs?: number } = {},

@@ -5,7 +5,7 @@ import type { Client } from 'pg';
 import type { ToyNode } from './toy-network.ts';
 import { buildToyChain, type ToyBlock, type ToyChain } from './writer.ts';
 
-/** What Tessera makes of an empty PostgreSQL, as far as a payload's life touches it. */
+/** The tables in which Tessera stores payloads. */
 export const TESSERA_SCHEMA = `
 CREATE TABLE encrypted_transaction
   (hash bytea PRIMARY KEY, encoded_payload bytea NOT NULL, payload_codec text NOT NULL, "timestamp" bigint);
@@ -52,8 +52,8 @@ export interface PrivateLoad {
 }
 
 /**
- * Lets a node grow block by block, each after its payload has been stored: one commit, then one block. It slows down, so
- * that a slow machine does not see its end.
+ * Adds blocks to a node one by one, each after storing its payload. It keeps slowing down, so that it does not run out
+ * of blocks on a slow machine.
  */
 export function startPrivateLoad(
   tessera: Client,

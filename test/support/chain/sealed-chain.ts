@@ -12,7 +12,7 @@ import { createSealReaderFactory } from '../../../src/protocols/ethereum/seals/s
 import type { SealSpan } from '../../../src/protocols/ethereum/seals/spans.ts';
 import { type CommittedRange, verifySeals } from '../../../src/protocols/ethereum/seals/verify-seals.ts';
 
-/** Writes chains that validators have really sealed, by the rules of each protocol, with keys that are made here. */
+/** A validator of a test chain whose blocks have real seals, made with generated keys. */
 export interface Member {
   readonly key: Uint8Array;
   readonly address: Uint8Array;

@@ -7,7 +7,7 @@ export interface TarEntry {
 
 const BLOCK_BYTES = 512;
 
-/** Writes an archive by the description of `ustar`, so that entries can be had that `tar` does not write. */
+/** Writes a `ustar` archive by hand, so that it can have entries that `tar` would not write. */
 export const writeTar = (entries: readonly TarEntry[]): Buffer =>
   Buffer.concat([...entries.map(encodeEntry), Buffer.alloc(2 * BLOCK_BYTES)]);
 

@@ -1,7 +1,7 @@
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** What stands in `toy-client.ts` beside the fakes, as a program in `folder`, and what it was asked to do. */
+/** Installs `fakes/chain/toy-client.ts` as a program in `folder`, with a log of the subcommands that it runs. */
 export async function installToyClient(folder: string) {
   const binary = join(folder, 'toy-geth');
   const script = join(import.meta.dirname, '../../fakes/chain/toy-client.ts');

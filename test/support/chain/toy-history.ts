@@ -30,7 +30,7 @@ const buildChainRun = (network: string, slot: string): ChainRun => ({
   reason: 'manual',
 });
 
-/** Runs of the real steps over a vault and a node with `count` blocks. */
+/** Creates a runner of the real chain workflow, for a vault and a toy node with `count` blocks. */
 export async function createHistoryRunner<V extends Vault>(
   place: HistoryDeps<V>,
   count: number,
@@ -66,13 +66,13 @@ export async function createHistoryRunner<V extends Vault>(
     return workflow(buildChainRun(network, slot), { executionId: `run-${runs}` });
   };
   return {
-    /** Of the steps, which take them anew at each call. */
+    /** A test may replace these: the steps read them at each call. */
     ports,
     keys,
     vault,
     node,
     run,
-    /** From now on the validators agree on an end, and on no single block that they are asked about. */
+    /** From now on the validators agree on the last block of a range, but not when asked about a single block. */
     doubt: () => {
       state.doubted = true;
     },
@@ -89,7 +89,7 @@ export async function createHistoryRunner<V extends Vault>(
   };
 }
 
-/** The same in a vault of its own. */
+/** `createHistoryRunner` with a new in-memory vault. */
 export const createHistoryFixture = (count: number, settings: Parameters<typeof createToySource>[1] = {}) =>
   createHistoryRunner(
     {

@@ -11,7 +11,7 @@ export class ToyNode implements ChainNode {
   readonly name: string;
   /** Called before each block is given out: a test may change the chain under it, or fail. */
   onBlock: (number: number) => void = () => {};
-  /** Called before hashes are told. */
+  /** Called before hashes are returned. */
   onHashes: () => void = () => {};
 
   constructor(name: string, chain: ToyChain) {
@@ -40,7 +40,7 @@ export class ToyNode implements ChainNode {
 export const buildBranch = (count: number, name: number): ToyBlock[] =>
   Array.from({ length: count }, () => ({ transactions: buildToyTransactions(2, name) }));
 
-/** `chain` with `more` behind its first `keep` blocks. */
+/** The first `keep` blocks of `chain`, followed by `more`. */
 export async function extendChain(chain: ToyChain, keep: number, more: readonly ToyBlock[]): Promise<ToyChain> {
   const parent = Buffer.from((chain.hashes[keep - 1] ?? '').slice(2), 'hex');
   const added = await buildToyChain(more, { from: keep, ...(keep > 0 && { parent }) });
@@ -56,7 +56,7 @@ interface ToySettings {
   readonly rule?: EndEvidence['rule'];
 }
 
-/** The chain as steps ask for it, agreed on without validators that could differ: all say what the monitor says. */
+/** A `ChainSource` whose validators always agree with the monitor. */
 export function createToySource(
   monitor: ToyNode,
   { blocksPerFile = 4, compression = 'none', rule = 'all' }: ToySettings = {},

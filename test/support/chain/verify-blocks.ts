@@ -4,7 +4,7 @@ import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/spli
 import { type BlockFindings, createBlockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 
-/** Verifies bytes as a file of them would be, in pieces of a size. */
+/** Verifies bytes as a chain file, fed in chunks of `piece` bytes. */
 export function verifyBytes(
   bytes: Uint8Array,
   keccak: Keccak,

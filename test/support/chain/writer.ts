@@ -2,26 +2,28 @@ import { createMPT } from '@ethereumjs/mpt';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { keccak } from 'hash-wasm';
 
-/** Writes toy chains by other people's RLP and trie, so that what reads them is held to those. */
+/**
+ * A block of a toy chain. Third-party RLP and trie libraries encode it, so that our readers are tested against them.
+ */
 export interface ToyBlock {
   readonly transactions?: readonly Input[];
   readonly ommers?: readonly Input[];
   readonly withdrawals?: readonly Input[];
   /** Further items of the body, which no header commits to. */
   readonly more?: readonly Input[];
-  /** Fields of the header behind the 15th; the withdrawals root is put first. */
+  /** Header fields after the 15th. The withdrawals root comes before them. */
   readonly fields?: readonly Input[];
   readonly seal?: Seal;
   /** Default: 1,700,000,000 and the block's number. */
   readonly timestamp?: bigint;
 }
 
-/** Mix hash and extra data: as they stand in the file, and as they are hashed. */
+/** The mix hash, and the extra data both as stored and as hashed. */
 export interface Seal {
   readonly mix: Uint8Array;
   readonly extra: Uint8Array;
   readonly hashed: Uint8Array;
-  /** So many last bytes of `extra` are hashed by no rule: round and seals. */
+  /** How many bytes at the end of `extra` no hash covers: the round and the seals. */
   readonly loose: number;
 }
 
@@ -59,7 +61,7 @@ export function buildIbft2Seal(seals: Input[] = SEALS): Seal {
 }
 
 export interface ToyChain {
-  /** Each block as it stands in a file. */
+  /** Each block as it is encoded in a chain file. */
   readonly blocks: readonly Uint8Array[];
   readonly hashes: readonly string[];
 }
@@ -125,7 +127,7 @@ export async function computeReferenceListRoot(items: readonly Input[]): Promise
   return trie.root();
 }
 
-/** Transactions of every form, by their number. */
+/** Builds `count` transactions, a mix of legacy and typed ones. */
 export const buildToyTransactions = (count: number, size = 100): Input[] =>
   Array.from({ length: count }, (_, n) =>
     n % 3 === 0

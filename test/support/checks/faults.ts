@@ -48,9 +48,9 @@ export interface Fault {
   readonly isOnlyLogged?: boolean;
   /** Why `serve` does not start. */
   readonly refusal?: RegExp;
-  /** The node has no backup yet, so a person is needed without an alarm. */
+  /** The node has no backup yet, so it needs attention without an alarm. */
   readonly isFirstDay?: boolean;
-  /** `serve` takes the backup that mends it, and raises no alarm. */
+  /** `serve` takes the backup that fixes it, and raises no alarm. */
   readonly isMendedByServe?: boolean;
   readonly doctorOptions?: readonly string[];
 }
@@ -69,7 +69,7 @@ export async function findVaultFile(site: Site, pattern: RegExp): Promise<string
   return site.resolve('vault', names.sort().at(-1) ?? `nothing matches ${pattern}`);
 }
 
-/** Changes one byte of the newest backup of `users`, and keeps its size. Resolves to what puts the file back. */
+/** Changes one byte of the newest backup of `users`, and keeps its size. Resolves to a function that undoes this. */
 export async function changeNewestFile(site: Site): Promise<() => Promise<void>> {
   const { key = '' } = (await findNewestManifest(site.vault, 'users'))?.components[0]?.artifacts[0] ?? {};
   const path = site.resolve('vault', key);

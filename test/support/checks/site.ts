@@ -48,7 +48,7 @@ export async function openSite() {
     password,
     pings,
     resolve,
-    /** Ends `server` with the site. */
+    /** Stops `server` when the site is disposed of. */
     keep: <Server extends AsyncDisposable>(server: Server): Server => {
       started.push(server);
       return server;

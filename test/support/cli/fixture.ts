@@ -23,7 +23,7 @@ export interface ProgramResult {
   };
 }
 
-/** A toy validator at work, and a folder from which the built program backs it up. */
+/** A running toy validator, and a folder from which the built program backs it up. */
 export interface CliFixture {
   readonly folder: string;
   readonly network: DemoNetwork;

@@ -23,7 +23,7 @@ nodes:
       app: { rds: app-db, role: participant }
 `;
 
-/** A folder with a config that is deployed, its vault, a Step Functions that a test plays, and its database. */
+/** Creates a folder with the config of a deployed network and its vault, with fakes of Step Functions and RDS. */
 export async function startAwsFixture() {
   const fake = await startFakeStepFunctions(MACHINE);
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-on-aws-'));
@@ -39,7 +39,7 @@ export async function startAwsFixture() {
   const database = await rds.serve();
   const before = { ...process.env };
   Object.assign(process.env, {
-    // For every other service too: nothing is asked for outside of this test.
+    // The default for all other services, so that no request leaves the test.
     AWS_ENDPOINT_URL: database.origin,
     AWS_ENDPOINT_URL_RDS: database.origin,
     AWS_ENDPOINT_URL_SFN: fake.endpoint,
@@ -60,7 +60,7 @@ export async function startAwsFixture() {
   };
 }
 
-/** What the deployed steps would do for an execution, by the toy's. */
+/** The toy steps that stand in for the deployed steps of an execution. */
 export function createExecutionSteps(fixture: ToyFixture, { input }: FakeExecution) {
   const { slot, reason, node } = JSON.parse(input).run;
   return createToySteps(fixture, buildToyRun(slot, { reason, node }));

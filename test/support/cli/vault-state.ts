@@ -4,14 +4,14 @@ import { expect } from '@jest/globals';
 import { runCli } from './cli.ts';
 import type { CliFixture, ProgramResult } from './fixture.ts';
 
-/** What anybody can see of a vault. */
+/** A vault's backups, its verification result and its files. */
 export interface VaultState {
   readonly sets: readonly string[];
   readonly proof: string;
   readonly files: readonly string[];
 }
 
-/** As `sets` and `verify --all` tell it, and every file that lies there. `vault`: another than the config's. */
+/** Runs `sets` and `verify --all`, and lists the vault's files. `vault` overrides the config's folder. */
 export async function readVaultState({ folder: cwd }: CliFixture, vault = join(cwd, 'vault')): Promise<VaultState> {
   const sets = await runCli(['sets', '--vault', vault, '--json'], { cwd });
   const proof = await runCli(['verify', '--all', '--vault', vault, '--public-key', 'public-key.pem', '--json'], {
@@ -33,7 +33,7 @@ export async function listFilesRecursively(folder: string): Promise<string[]> {
     .sort();
 }
 
-/** The last line of stdout is the one object, and it says what to do. */
+/** Expects this exit status and error name, as a single JSON line with a message and a remedy. */
 export function expectFailure(result: ProgramResult, status: number, name: string): void {
   const { ok, error } = result.json;
   expect({ status: result.status, ok, name: error?.name, result: error?.message }).toEqual({
@@ -47,7 +47,7 @@ export function expectFailure(result: ProgramResult, status: number, name: strin
   expect(result.stderr).toContain(`${name}: `);
 }
 
-/** After a failed run: the same sets, the same proof; new are only leases and what lies under the run's own fence. */
+/** Expects that a failed run left the backups and the verification unchanged, and added only leases and run files. */
 export function expectNothingVisible(before: VaultState, after: VaultState): void {
   expect({ sets: after.sets, proof: after.proof }).toEqual({ sets: before.sets, proof: before.proof });
   const fresh = after.files.filter((file) => !before.files.includes(file));

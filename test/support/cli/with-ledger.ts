@@ -4,7 +4,7 @@ import type { runCli } from './cli.ts';
 
 const LIST = '../../../src/protocols/ledgers.ts';
 
-/** The command line of this process, as if the list of ledgers had one line more. To be called before any import of it. */
+/** Loads the command line with one more ledger registered. Call it before anything else imports the command line. */
 export async function loadCliWithLedger(ledger: SetLedger): Promise<typeof runCli> {
   const { ledgers } = await import(LIST);
   jest.unstable_mockModule(LIST, () => ({ ledgers: [...ledgers, ledger] }));

@@ -12,7 +12,7 @@ export interface Consortium extends AsyncDisposable {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
   readonly validator: CliFixture;
-  /** The monitor keeps back this block until the returned function is called. */
+  /** The monitor withholds this block until the returned function is called. */
   holdBlock(block: number): () => void;
   /** Lets all validators have the blocks up to this one. At first they have block 0. */
   setHead(block: number): void;

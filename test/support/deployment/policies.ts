@@ -13,7 +13,7 @@ export interface Need {
 /** The policy of a bucket that is not in the app, such as a member's. */
 const OPEN = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:*', Resource: '*' }] };
 
-/** By the resources, and then by the need, because a simulation takes milliseconds. */
+/** Caches results by app and by permission, because a simulation takes milliseconds. */
 const results = new WeakMap<readonly Resource[], Map<string, string>>();
 
 /** Lists the needs that IAM would deny, by the policies of the roles, buckets and keys in `resources`. */

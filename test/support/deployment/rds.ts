@@ -15,7 +15,7 @@ const KINDS: Readonly<Record<string, string>> = {
   DBSubnetGroupName: 'subgrp',
 };
 
-/** What a request that names nothing is about. */
+/** The kind of resource that a request lists when it names none. */
 const LISTED: Readonly<Record<string, string>> = {
   DescribeDBInstances: 'db',
   DescribeDBClusters: 'cluster',
@@ -36,7 +36,7 @@ export function listRdsNeeds({ state }: FakeRds, action: string, params: Params)
   const toContext = (key: string, tags: Tags = []) =>
     Object.fromEntries(tags.map(({ Key, Value = '' }) => [`aws:${key}/${Key}`, Value]));
   const requested = toContext('RequestTag', params['Tags'] as Tags | undefined);
-  // The snapshot of a copy from another account is that account's to allow, which it does by sharing.
+  // A source snapshot in another account needs no permission here: that account shares it.
   const own = named.filter((arn) => arn.startsWith(prefix));
   return (named.length === 0 ? [listed] : own).map((resource) => {
     const id = resource.split(':').at(-1) ?? '';

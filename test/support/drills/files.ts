@@ -17,7 +17,7 @@ import { KEY, keys } from '../snapshots/copies.ts';
 import { createSnapshotCaptures } from '../snapshots/sets.ts';
 import { type DrillFixture, READING_CONTENT } from './fixture.ts';
 
-/** A KMS that encrypts backups and lets drills decrypt them, until `refusal` is the name of an error. */
+/** A mock KMS for backups and restore tests. Set `refusal` to an error name to make decryption fail. */
 export function createBackupKmsMock() {
   const client = new KMSClient({ region: 'eu-central-1' });
   const mock = mockClient(client);
@@ -40,7 +40,7 @@ export function createBackupKmsMock() {
   return { state, encryption: createKmsEncryption(client, KEY), decrypt: createDrillKmsDecryption(client) };
 }
 
-/** Seals a set of `app`, `ledger` and `identities`. Those with a reading here are encrypted files, the others are in RDS. */
+/** Backs up `app`, `ledger` and `identities`. Those in `files` become encrypted files, the others RDS snapshots. */
 export async function sealWithFiles(
   { vault, here, now }: DrillFixture,
   files: Readonly<Record<string, Reading>>,
@@ -76,7 +76,7 @@ export async function sealWithFiles(
     await finishCapture({ ticket, handle }, ports);
   }
   await steps.seal();
-  // The snapshots are as the captures would have left them.
+  // Creates the snapshots that a real backup would have left in RDS.
   here.state.course = () => () => ({ status: 'available', percent: 100 });
   for (const artifact of references) {
     const { id, kind, source, tags } = await readSnapshotReference(vault, artifact);

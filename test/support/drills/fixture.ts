@@ -28,7 +28,7 @@ import { KEY, keys, seal } from '../snapshots/copies.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
 import { createDeletionHandlers } from './deletions.ts';
 
-/** Content of a file in the vault that is a reading as JSON. */
+/** The content type of a vault file that holds a `Reading` as JSON. */
 export const READING_CONTENT = 'toy-reading';
 
 /** Reads a height from the facts. A database without one is of another role. */
@@ -54,7 +54,7 @@ const buildHeightFacts = (height: number): Facts => ({
 export const DRILL_SUBNET = { subnetGroup: 'isolated', securityGroup: 'sg-isolated' };
 const DAY = 86_400_000;
 
-/** A network whose sets are snapshots of an instance (`app`) and an Aurora cluster (`ledger`), and the real workflow of drills. */
+/** The real restore test workflow, over snapshots of an RDS instance (`app`) and an Aurora cluster (`ledger`). */
 export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: number; decrypt?: ByteFilter } = {}) {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const now = () => new Date(time);
@@ -94,7 +94,7 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
       describe: async (id: string) => executions.get(id),
     },
   };
-  /** No test waits, and time passes ten times as fast as it would, so that there are fewer looks. */
+  /** Skips each wait, and advances the clock by ten times its length, so that there are fewer polls. */
   const skipWait = <Output extends { readonly waitSeconds: number }>(output: Output): Output => {
     time += output.waitSeconds * 10_000;
     return { ...output, waitSeconds: 0 };

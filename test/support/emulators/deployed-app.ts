@@ -28,7 +28,7 @@ export interface ExecutionResult {
   readonly cause?: string | undefined;
 }
 
-/** One execution by the deployed ARN, from its start to its end. */
+/** Starts an execution of a deployed state machine, and waits until it ends. */
 export async function runStateMachine(
   sfn: SFNClient,
   stateMachineArn: string,

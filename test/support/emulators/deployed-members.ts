@@ -40,8 +40,8 @@ ${[...'abcdefghijk'].map((letter) => `  - { id: bank-${letter}, account: '${ACCO
 `;
 
 /**
- * A network with one chain and its deliveries, deployed to an emulator where IAM decides about every call. Members are in
- * the operator's own account: no call of the emulator copies from one account to another.
+ * Deploys one chain and its deliveries to an emulator that enforces IAM. Members are in the operator's own account,
+ * because the emulator cannot copy between accounts.
  */
 export async function deployMembers(python: string) {
   const { blocks } = await buildToyChain(buildBranch(60, 1));
@@ -70,7 +70,10 @@ export async function deployMembers(python: string) {
     vault,
     share,
     act,
-    /** A bucket with the policy that the product prints, or none; registered, and wanted to be filled. Nobody has looked at it. */
+    /**
+     * Creates a member's bucket, by default with the printed policy, registers it and enables deliveries. Runs no
+     * check.
+     */
     join: async (member: string, { policy = true } = {}): Promise<void> => {
       const Bucket = `${member}-files`;
       const access = { network: NETWORK, member, operatorAccount: ACCOUNT, bucket: Bucket };
@@ -81,7 +84,7 @@ export async function deployMembers(python: string) {
       await act(member, { what: 'register', destination });
       await act(member, { what: 'set', environmentBackupTarget: true });
     },
-    /** Of the schedule that starts deliveries, and of no other. */
+    /** Enables or disables the schedule that starts deliveries. */
     setHourly: async (State: 'ENABLED' | 'DISABLED', ScheduleExpression = 'rate(1 hour)'): Promise<void> => {
       const hourly = (await listSchedules(ministack)).find(
         ({ Target }) => Target.Arn === getMachineArn(getDeliveryDispatchMachineName(NETWORK)),
@@ -89,10 +92,10 @@ export async function deployMembers(python: string) {
       if (hourly === undefined) throw new Error('nothing starts deliveries');
       await changeSchedule(ministack, hourly, { State, ScheduleExpression });
     },
-    /** Takes one grant from the role of a step; resolves to what gives it back. */
+    /** Removes one permission from a step's role. Resolves to a function that restores it. */
     withhold: (role: string, action: string) => withholdGrant(iam, role, action),
     member: async (id: string) => (await readMember(vault, id))?.value,
-    /** One execution of the state machine that the hourly schedule starts, and of those of the members that it starts. */
+    /** Runs the hourly state machine once, and waits for the member deliveries that it starts. */
     deliver: async (): Promise<ExecutionResult> => {
       const ended = await runStateMachine(sfn, getMachineArn(getDeliveryDispatchMachineName(NETWORK)), {});
       await pollUntilDefined(
@@ -114,12 +117,12 @@ export async function deployMembers(python: string) {
       const { status = '', error, cause } = await sfn.send(new DescribeExecutionCommand({ executionArn }));
       return { status, error, cause };
     },
-    /** Names of the executions that began a delivery to whoever lacks something. */
+    /** The names of the hourly state machine's executions. */
     starts: async (): Promise<string[]> =>
       (await listExecutionArns(sfn, getMachineArn(getDeliveryDispatchMachineName(NETWORK)))).map((each) =>
         each.replace(/^.*:/, ''),
       ),
-    /** The chain has some blocks more, and a run of the deployed workflow seals them. */
+    /** Adds four blocks to the chain, and backs them up with the deployed workflow. */
     seal: async (slot: string): Promise<ExecutionResult> => {
       head += 4;
       node.setHead(head);

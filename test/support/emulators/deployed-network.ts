@@ -14,7 +14,7 @@ export { createDatabase };
 /** The stack of every config here. */
 export const STACK = 'Ledgerhold-acme';
 
-/** What each config has besides its nodes: the place, and what the stack does not read. */
+/** The config keys besides `nodes`: the AWS account and Region, and required keys that the stack ignores. */
 export const COMMON_CONFIG = `
 network: acme
 aws: { account: '${ACCOUNT}', region: ${REGION} }

@@ -4,21 +4,21 @@ import { dirname, join } from 'node:path';
 import { PROGRAM, type ProgramResult, waitForResult } from '../cli/fixture.ts';
 import type { DeployedNetwork } from './deployed-network.ts';
 
-/** Keys of all that lies in the vault. */
+/** The keys of all objects in the vault. */
 export async function listVaultKeys({ vault }: DeployedNetwork): Promise<string[]> {
   const keys: string[] = [];
   for await (const { key } of vault.list('')) keys.push(key);
   return keys.toSorted();
 }
 
-/** `ledgerhold verify --vault s3://…`, by whoever may read the bucket and has the public key. */
+/** Runs `ledgerhold verify --vault s3://…` with only read access and the public key. */
 export async function verifyBucketVault(network: DeployedNetwork): Promise<ProgramResult> {
   const { ministack, bucket } = network;
   const { AWS_ENDPOINT_URL: endpoint, ...env } = ministack.env;
   return runVerify(network, `s3://${bucket}/acme`, { ...env, AWS_ENDPOINT_URL_S3: endpoint });
 }
 
-/** The same of a copy of the vault in a folder, with no way to the bucket. */
+/** Copies the vault to a folder, and verifies it there without access to the bucket. */
 export async function verifyFolderCopy(network: DeployedNetwork): Promise<ProgramResult> {
   const folder = join(network.ministack.home, 'copied-vault');
   for (const key of await listVaultKeys(network)) {
@@ -33,7 +33,7 @@ async function runVerify(network: DeployedNetwork, vault: string, env: NodeJS.Pr
   return waitForResult(spawn(process.execPath, [PROGRAM, ...args], { cwd: network.ministack.home, env }));
 }
 
-/** Handed over by whoever deployed, as the signing key's public half. */
+/** Saves the public half of the signing key, and returns the file's path. */
 async function exportPublicKey({ ministack, vault }: DeployedNetwork): Promise<string> {
   const file = join(ministack.home, 'public-key.pem');
   for await (const { key } of vault.list('keys/')) {

@@ -4,7 +4,7 @@ import { findEmulatorBin } from '../../../scripts/emulator/emulator.ts';
 
 export { BIN, findEmulatorBin, startEmulator } from '../../../scripts/emulator/emulator.ts';
 
-/** Skipped by name on a machine without the emulator; there, where a commit is judged, its absence is a failure. */
+/** `describe`, skipped by name without the emulator, except in CI, where that is a failure. */
 export function describeWithEmulator(
   emulator: 'ministack' | 'moto',
   name: string,

@@ -9,7 +9,7 @@ import { startEmulator } from './emulator.ts';
 const SHIM = join(import.meta.dirname, 'moto-shim.py');
 const ROLE = 'arn:aws:iam::123456789012:role/any';
 
-/** What each function does, by its name; an error passes under its own name, as Lambda tells it. */
+/** Lambda handlers by function name. A thrown error keeps its name, as in Lambda. */
 export type Functions = Readonly<Record<string, (input: unknown) => unknown>>;
 
 export interface Moto extends AsyncDisposable {
@@ -18,7 +18,7 @@ export interface Moto extends AsyncDisposable {
   readonly connection: LambdaClientConfig & { readonly endpoint: string; readonly region: string };
   /** Creates a state machine of a definition in which the names of functions stand for their ARNs; resolves to its ARN. */
   create(name: string, definition: AllowedMachine): Promise<string>;
-  /** What the functions do from now on. */
+  /** Replaces the Lambda handlers. */
   become(functions: Functions): void;
 }
 
@@ -70,7 +70,7 @@ export async function startMoto(python: string, names: readonly string[]): Promi
   };
 }
 
-/** ARNs by name. Moto wants a role for each that exists. */
+/** Creates empty functions, and returns their ARNs by name. Moto requires an existing role for them. */
 async function createFunctions(connection: LambdaClientConfig, names: readonly string[]): Promise<Map<string, string>> {
   const lambda = new LambdaClient(connection);
   const iam = new IAMClient(connection);
@@ -85,5 +85,5 @@ async function createFunctions(connection: LambdaClientConfig, names: readonly s
   return arns;
 }
 
-/** An archive with nothing in it: the end record alone. */
+/** An empty ZIP archive: only the end record. */
 const NO_CODE = Buffer.concat([Buffer.from('PK\x05\x06', 'latin1'), Buffer.alloc(18)]);

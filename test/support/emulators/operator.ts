@@ -8,7 +8,7 @@ import type { DeployedApp } from './deployed-app.ts';
 import { findEmulatorBin } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 
-/** All that the command has a client for, so that no call leaves this machine. */
+/** Every service that the command line has a client for, so that no call leaves this machine. */
 const SERVICES = ['CLOUDFORMATION', 'CLOUDWATCH', 'EC2', 'IAM', 'KMS', 'RDS', 'S3', 'SECRETS_MANAGER', 'SFN', 'STS'];
 
 /** The variables with which the command line reaches the emulator, as the account's root. */
@@ -18,7 +18,7 @@ export function getCliEnvironment({ env }: Ministack): NodeJS.ProcessEnv {
   return { ...others, ...Object.fromEntries(services), NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] };
 }
 
-/** Runs `ledgerhold … --json` beside the deployed config. */
+/** Runs `ledgerhold … --json` in the folder of the deployed config. */
 export const runLedgerhold = (ministack: Ministack, ...args: readonly string[]): Promise<ProgramResult> =>
   waitForResult(
     spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: ministack.home, env: getCliEnvironment(ministack) }),

@@ -8,7 +8,7 @@ export interface Credentials {
   readonly sessionToken?: string;
 }
 
-/** One call of an API behind API Gateway, over TLS, signed as the SDK signs; without credentials not at all. */
+/** Calls an API behind API Gateway over TLS. Signs the request as the SDK does, unless there are no credentials. */
 export async function sendSignedRequest(
   {
     url,

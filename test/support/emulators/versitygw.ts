@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { pollUntilDefined } from '../processes.ts';
 
-/** A running S3 server of one's own, with nothing in it. */
+/** A running, empty S3 server. */
 export interface Versitygw {
   readonly endpoint: string;
   readonly region: string;

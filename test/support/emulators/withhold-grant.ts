@@ -12,8 +12,8 @@ interface Policy {
 }
 
 /**
- * Takes every statement about `action` from the one role whose name has `name` in it. Resolves to what grants it again;
- * rejects if there is none.
+ * Removes every statement with `action` from the role whose name contains `name`. Resolves to a function that restores
+ * them. Rejects if the role has no such statement.
  */
 export async function withholdGrant(iam: IAMClient, name: string, action: string): Promise<() => Promise<unknown>> {
   const { Roles = [] } = await iam.send(new ListRolesCommand({}));

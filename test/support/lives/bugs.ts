@@ -15,7 +15,7 @@ import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { verifySize } from '../../../src/vault/verify-size.ts';
 import { replaceFunction } from './seams.ts';
 
-/** Bugs that the lives must find. Each function puts one into the product, and returns what takes it out again. */
+/** Bugs that the simulation must catch. Each function injects one, and returns a function that removes it. */
 export const BUGS = {
   'a date in the future counts as fresh': () => replaceFunction(isInFuture, () => () => false),
   'the loss is stated too low': () =>

@@ -46,6 +46,6 @@ function addSeams(source: string, names: ReadonlySet<string>): string {
     );
     return `${kind} ${name}$real`;
   });
-  // The seams come first, because a module may call its own functions while it loads.
+  // The forwarders come first, because a module may call its own functions while it loads.
   return `${forwarders.join(' ')}${renamed}`;
 }

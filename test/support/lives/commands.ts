@@ -42,7 +42,7 @@ export const hasSucceeded = <T>(result: T | LedgerholdError | typeof KILLED): re
 export const describeFailure = (result: LedgerholdError | typeof KILLED): string =>
   result === KILLED ? 'killed' : `${result.name}: ${result.message}`;
 
-/** What `status --check` says. */
+/** Runs `status --check`. */
 export async function readStatus(world: World): Promise<Assessment> {
   const assessment = await runCommand(world, assessNetwork);
   return hasSucceeded(assessment) ? assessment : world.fail('status answers', describeFailure(assessment));

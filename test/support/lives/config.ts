@@ -8,7 +8,7 @@ export const INTERVAL = 6 * HOUR;
 export const TEST_INTERVAL = 2 * INTERVAL;
 export const getComponent = (node: string): string => (node === VALIDATOR ? 'participant' : 'sequencer');
 
-/** No life contacts these addresses: `ports.ts` stands in for them. */
+/** No scenario contacts these addresses: `ports.ts` fakes them. */
 function buildNode(name: string, { hasSnapshots }: Setup): object {
   if (name === CHAIN) {
     const rpc = 'http://chain.invalid';

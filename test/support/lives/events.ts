@@ -4,7 +4,7 @@ import { backUp, catchUp, registerMember, restoreNode, runWatched, tryKey } from
 import type { Store } from './store.ts';
 import { CHAIN, DAY, HOUR, MINUTE, type World } from './world.ts';
 
-/** Something that happens to a life. Returns false if it cannot happen now. */
+/** A random event in a scenario. Returns false if it cannot happen now. */
 type Event = (world: World) => Promise<unknown> | boolean | undefined;
 
 const formatDuration = (ms: number): string =>
@@ -55,7 +55,7 @@ function flipBit(world: World): boolean {
   store.replace(key, { ...entry, bytes, rottenAt: world.latestClockTime });
   world.deleted.push({ store, key, entry });
   world.tell(`a bit of ${store.url}/${key} flips`);
-  // Most lives are too short for a file to be read again.
+  // Most scenarios end before a file is due to be read back.
   if (world.random.chance(0.4)) world.pass(31 * DAY);
   return true;
 }

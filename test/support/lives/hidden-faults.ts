@@ -8,7 +8,7 @@ export const COMES_BACK = 'yes means that the operator’s key restores it, unle
 const READ_WITHIN = { sets: 7 * DAY, chain: 30 * DAY };
 const KEY_WITHIN = 90 * DAY;
 
-/** Judges a `yes` against the faults that no listing shows. Returns whether the backup has one. */
+/** Checks `restorable: yes` against the faults that a listing cannot show. Returns whether the backup has one. */
 export function judgeHiddenFaults(world: World, answer: Recovery, backup: Backup): boolean {
   const faults = listHiddenFaults(world, answer, backup);
   for (const { what, isOverdue } of faults) {

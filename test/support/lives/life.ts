@@ -14,7 +14,7 @@ export interface Failure {
   readonly story: readonly string[];
 }
 
-/** Lives one life: backups, faults between them, then calm. Resolves to the first oracle that it breaks. */
+/** Runs one scenario: backups with faults between them, then recovery. Resolves to the first violated invariant. */
 export async function live(
   seed: number,
   counts: Record<string, number>,
@@ -26,7 +26,7 @@ export async function live(
   try {
     if (world.setup.nodes.includes(CHAIN) && random.chance(0.7)) await addMember(world);
     await serve(world);
-    // One life in twenty is long, for faults that need each other.
+    // One scenario in twenty is long, to reach bugs that need several faults.
     for (let rounds = 1 + random.below(random.chance(0.05) ? 12 : 3); rounds > 0; rounds--) {
       world.pass(INTERVAL);
       const problems = await serve(world, random.chance(0.2) ? chooseKillPoint(world) : undefined);
@@ -69,7 +69,7 @@ interface Problem {
   readonly remedy?: string | undefined;
 }
 
-/** Runs `serve --once`. Resolves to the problems that it names, or to undefined if it did not end. */
+/** Runs `serve --once`. Resolves to the problems that it reports, or to undefined if it failed or was killed. */
 async function serve(world: World, killAfterChanges?: number): Promise<Problem[] | undefined> {
   world.hasPinged = false;
   const { clockTime, trueTime } = world;
@@ -90,10 +90,10 @@ async function serve(world: World, killAfterChanges?: number): Promise<Problem[]
   return [...assessment.findings.filter(({ alarm }) => alarm !== undefined), ...failures];
 }
 
-/** Each round is a `serve`, and what it asks of a person. */
+/** In each round `serve` runs once, and the operator follows its remedies. */
 const MAX_HEALING_ROUNDS = 5;
 
-/** No new faults come, and what is away or frozen returns. The clock may stay wrong. */
+/** Ends the faults, and expects the status to become green. The clock may stay wrong. */
 async function heal(world: World): Promise<void> {
   world.frozen.clear();
   world.still.clear();

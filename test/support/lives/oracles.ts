@@ -22,7 +22,9 @@ const CLOCK_TOLERANCE = 5 * MINUTE;
 const MAX_QUIET = 2 * DAY;
 const MAX_LOSS = 1.5 * INTERVAL;
 
-/** Judges an answer against the ground truth. A node's `yes` must hold also while something else needs attention. */
+/**
+ * Checks a status against the ground truth. `restorable: yes` must be true even while something else needs attention.
+ */
 export async function judgeAnswer(world: World, { recovery, needsAttention }: Assessment): Promise<void> {
   world.count(needsAttention ? 'answer: attention' : 'answer: green');
   for (const node of world.setup.nodes) {
@@ -53,8 +55,8 @@ function judgeNamedBackup(world: World, { node, backup: id, lossSeconds }: Recov
 }
 
 /**
- * The true loss, with one exception: a date from a clock that was ahead cannot be told from a right one once this clock
- * has reached it. The answer's own time counts, because checks of a frozen node take seconds.
+ * The true data loss, with one exception: a timestamp from a clock that was ahead looks right once the current clock
+ * has reached it. The status's own duration counts, because checks of a frozen node take seconds.
  */
 function computeKnowableLoss(world: World, backup: Backup): number {
   const apparent = world
@@ -125,7 +127,7 @@ const listCopies = ({ second, members }: World): [string, Store][] => [
   ...[...members].map(([name, { store }]): [string, Store] => [name, store]),
 ];
 
-/** A vault from before a member joined does not know where to look. */
+/** The copies that the product can reach. A vault from before a member joined does not know that member. */
 const listReachableCopies = (world: World): [string, Store][] =>
   listCopies(world).filter(([name]) => {
     const member = world.members.get(name);
@@ -213,13 +215,14 @@ function judgeLogs(world: World, name: string, copy: Store): void {
   }
 }
 
-/** A new backup of a node that has gone back shows the fall, if the backup before it is further. */
+/** Records each rollback that a new backup reveals: its position is lower than that of the backup before it. */
 function noteFalls(world: World, known: ReadonlySet<Backup>): void {
   for (const backup of world.backups.values()) {
     if (known.has(backup) || !world.goneBack.has(backup.node)) continue;
     const before = world.backups.get(backup.previous ?? '');
     if (before === undefined || !isLower(backup, before)) continue;
-    // Without its receipts, a backup has no position. A fall that ends above a restored backup looks like that restore.
+    // Without its receipts, a backup has no position. A rollback that ends above a restored backup looks like that
+    // restore.
     const receipts = world.vault.listKeys(before.files[0]?.replace(/[^/]+$/, 'receipts/') ?? '');
     const isLikeRestore = world.restores.some(
       ({ from, clockTime }) => from.node === backup.node && clockTime >= before.clockTime && !isLower(backup, from),
@@ -230,7 +233,9 @@ function noteFalls(world: World, known: ReadonlySet<Backup>): void {
   }
 }
 
-/** After a whole `serve`, each node that answers has a backup of this interval, whatever the clock and the others did. */
+/**
+ * After a complete `serve`, each responsive node has a backup of this interval, whatever the clock and other nodes did.
+ */
 export function judgeSchedule(world: World): void {
   // A lost document may stop a node's runs until it is put back.
   if (world.deleted.some(({ store }) => store === world.vault)) return;
@@ -240,7 +245,7 @@ export function judgeSchedule(world: World): void {
   }
 }
 
-/** After a life without new faults has become green, every copy has the newest backup. */
+/** Once the faults have ended and the status is green, every copy has the newest backup. */
 export function judgeCopiesComplete(world: World): void {
   for (const [name, copy] of listReachableCopies(world)) {
     if (copy === world.second && !world.setup.hasSecondVault) continue;

@@ -115,7 +115,7 @@ function bringBackArchivedFiles({ vault }: World): void {
   }
 }
 
-/** It stops at an archived file, and says to bring that back. */
+/** `verify --all` stops at an archived file, and says to bring it back. */
 async function verifyAll(world: World): Promise<void> {
   const verify = () => runWatched(world, 'verify --all', (ctx) => verifyBackups(ctx, { sets: 'all', mode: 'bytes' }));
   if ((await verify()) !== undefined) return;
@@ -171,7 +171,7 @@ async function catchUpAndFollowRefusals(world: World): Promise<void> {
   }
 }
 
-/** What a person does on reading these words in a remedy, the most urgent first. The person knows nothing else. */
+/** What the operator does on reading these words in a remedy, most urgent first. The operator knows nothing else. */
 const ACTIONS: readonly [RegExp, (world: World, match: readonly string[]) => unknown][] = [
   [/put back|another copy|original file|repair/i, putBackDeletedFiles],
   [/restore-object/, bringBackArchivedFiles],

@@ -47,16 +47,16 @@ import { installShortcuts } from './shortcuts.ts';
 import { collectBytes, openStoreAsVault } from './store.ts';
 import { CHAIN, type Member, SEQUENCER, VALIDATOR } from './world.ts';
 
-/** The command that runs now. Commands of a life never overlap. */
+/** The running command. A scenario's commands never overlap. */
 let running: Process;
 export function switchToProcess(process: Process): void {
   running = process;
 }
 
-/** The blocks of every life's chain. No life gets to the last one. */
+/** The blocks of every scenario's chain. No scenario reaches the last one. */
 export const TOY_CHAIN: ToyChain = await buildToyChain(buildBranch(100, 1));
 
-/** Puts the running life's world in the place of the disk, the nodes, the members and the timers. */
+/** Replaces the disk, the nodes, the members and the timers with those of the running simulation. */
 export async function installPorts(): Promise<void> {
   Socket.prototype.connect = () => {
     throw new Error('a life has no network');
@@ -115,7 +115,7 @@ function installMachine(): void {
       write: (value) => process.change(() => void stateFiles.set(name, value)),
     };
   });
-  // The config is as old as the life.
+  // The config is as old as the scenario.
   replaceFunction(
     listConfiguredCheckedNodes,
     (real) => (ctx, prepare) => real(ctx, prepare, new Date(running.world.bornAt)),

@@ -8,7 +8,7 @@ interface Timer {
 
 export const KILLED = Symbol('killed');
 
-/** Rounds of the event loop without an end, after which everything is taken to wait for a timer. */
+/** After this many rounds of the event loop, an unfinished command is assumed to be waiting for a timer. */
 const IDLE_ROUNDS = 3;
 const MAX_COMMAND_MS = 6 * 3_600_000;
 

@@ -17,7 +17,7 @@ import { replaceFunction } from './seams.ts';
 import { collectBytes } from './store.ts';
 import { toKey } from './world.ts';
 
-/** A life's dump. */
+/** The content of a simulated dump. */
 export interface ToyDump {
   readonly reading: Reading;
   readonly loads: boolean;

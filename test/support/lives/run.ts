@@ -10,7 +10,7 @@ import type { Job, Outcome } from './worker.ts';
 const BATCH_SIZE = 10;
 
 export interface Simulator {
-  /** Lives these seeds. With `bug`, stops at the first life that fails. */
+  /** Runs one scenario for each seed. With `bug`, stops at the first that fails. */
   run(
     seeds: readonly number[],
     options?: Omit<Job, 'seeds'> & { onProgress?: (sum: Outcome) => void },

@@ -15,7 +15,9 @@ import { generateKeys } from '../sets/toy-sets.ts';
 import { replaceFunction } from './seams.ts';
 import { storedBytes } from './store.ts';
 
-/** Makes a life cheap without changing a result: caches pure functions, and signs with a keyed hash instead of ECDSA. */
+/**
+ * Speeds up scenarios without changing results: caches pure functions, and signs with a keyed hash instead of ECDSA.
+ */
 export async function installShortcuts(): Promise<void> {
   const [backup, chain] = await Promise.all([readWorkflowDefinition('backup'), readWorkflowDefinition('chain')]);
   replaceFunction(readWorkflowDefinition, () => async (name) => ({ backup, chain })[name]);
@@ -26,7 +28,7 @@ export async function installShortcuts(): Promise<void> {
   replaceFunction(toCanonicalPem, (real) => memoize(real));
 
   replaceFunction(createCalendar, (real) => memoize(real));
-  // Every life is in UTC.
+  // Every scenario is in UTC.
   replaceFunction(createSchedule, (real) => memoize((everySeconds: number) => real(everySeconds, 'UTC')));
   replaceFunction(removeSecrets, (real) => memoize(real));
 

@@ -7,7 +7,7 @@ import { installPorts } from './ports.ts';
 export interface Job {
   readonly seeds: readonly number[];
   readonly bug?: BugName;
-  /** Adds the product's log to the stories. */
+  /** Adds the product's own progress messages to each scenario's log. */
   readonly isVerbose?: boolean;
 }
 
@@ -20,7 +20,7 @@ export interface Outcome {
 
 async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> {
   const outcome: Outcome = { lives: 0, failures: [], counts: {} };
-  // So that an event that never happens is seen.
+  // Starts at 0, so that the counts show an event that never happens.
   for (const name of Object.keys(EVENTS)) outcome.counts[`event: ${name}`] = 0;
   // Stack traces cost a twentieth of the time.
   Error.stackTraceLimit = isVerbose ? 20 : 0;

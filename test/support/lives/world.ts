@@ -11,7 +11,7 @@ export const VALIDATOR = 'validator';
 export const SEQUENCER = 'sequencer';
 export const CHAIN = 'chain';
 
-/** What a life's config has. */
+/** The randomly chosen config of a scenario. */
 export interface Setup {
   readonly nodes: readonly string[];
   readonly hasSecondVault: boolean;
@@ -34,7 +34,7 @@ export interface Moment {
   readonly clockTime: number;
 }
 
-/** What a capture has really taken. */
+/** What a dump or snapshot really contains. */
 export interface Capture extends Moment {
   readonly events: Events;
   readonly snapshot?: string;
@@ -82,7 +82,7 @@ interface Cited {
   readonly records?: readonly { readonly key: string }[];
 }
 
-/** The ground truth of one life. */
+/** The ground truth of one scenario: what has really happened, whatever the product reports. */
 export class World {
   readonly random: SeededRandom;
   readonly setup: Setup;
@@ -118,9 +118,9 @@ export class World {
   readonly folders = new Map<string, Member>();
   readonly snapshots = new Map<string, ManagedVolumeSnapshot & { readonly node: string }>();
   readonly stateFiles = new Map<string, unknown>();
-  /** Earlier contents of the vault, which it can come back from. */
+  /** Earlier contents of the vault, to which it can be rolled back. */
   readonly images: { readonly entries: ReadonlyMap<string, Entry>; readonly deleted: World['deleted'] }[] = [];
-  /** Deleted files, of which a person can get the bytes back. */
+  /** Deleted or corrupted files, whose original bytes the operator can put back. */
   deleted: { readonly store: Store; readonly key: string; readonly entry: Entry }[] = [];
 
   readonly databases = new Map<string, Events>();
@@ -128,7 +128,7 @@ export class World {
   readonly frozen = new Set<string>();
   /** Nodes that have gone back and make no progress, with what they had before. */
   readonly goneBack = new Map<string, Events>();
-  /** The last backups from before a node went back, from when a backup has seen the fall until a person accepts it. */
+  /** The last backups before a node's rollback. They must be kept from its detection until the operator accepts it. */
   readonly held = new Set<Backup>();
   readonly restores: { readonly from: Backup; readonly clockTime: number; readonly record: Entry | undefined }[] = [];
 
@@ -239,7 +239,7 @@ export class World {
   hasFiles = (store: Store, backup: Backup): boolean =>
     this.hasManifest(store, backup) && backup.files.every(store.has);
 
-  /** Whether the data can be had: also the snapshot exists. */
+  /** Whether the backup's data exists, including its snapshot. */
   hasData(store: Store, backup: Backup): boolean {
     const snapshot = backup.capture?.snapshot;
     return this.hasFiles(store, backup) && (snapshot === undefined || this.snapshots.has(snapshot));

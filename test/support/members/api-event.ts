@@ -1,12 +1,14 @@
 import { ApiEvent } from '../../../lambdas/member-api/contract.ts';
 
-/** Who signs a call; undefined: nobody. */
+/** The identity that signs a request. */
 export interface Signed {
   readonly account: string;
   readonly arn?: string;
 }
 
-/** An event of a Lambda behind a REST API with AWS_IAM, with the members that API Gateway sends. */
+/**
+ * Builds the event that API Gateway sends to a Lambda behind a REST API with AWS_IAM. Without `signed` it is anonymous.
+ */
 export function buildApiEvent(signed: Signed | undefined, method: string, url: string, body?: unknown): ApiEvent {
   const [path = '', search = ''] = url.split('?');
   const { account, arn = `arn:aws:sts::${account}:assumed-role/ledger-ops/ann` } = signed ?? { account: '' };

@@ -13,21 +13,21 @@ const ADDS: readonly string[] = ['PutObject', 'CopyObject', 'CreateMultipartUplo
 const ENDS: readonly string[] = ['CompleteMultipartUpload', 'AbortMultipartUpload'];
 const CONDITIONAL_OPERATIONS: readonly string[] = ['PutObject', 'CopyObject', 'CompleteMultipartUpload'];
 
-/** What a member's policy lets us do, and our own vault's: add under the prefix on condition, read what is copied. */
+/** The bucket policies: conditional writes under the member's prefix, and HeadObject in our own vault. */
 export function isAllowedAddOnly({ operation, key, headers }: S3Request): boolean {
   if (key.startsWith(SOURCE)) return operation === 'HeadObject';
   if (!key.startsWith(PREFIX) || ![...ADDS, ...ENDS].includes(operation)) return false;
   return !CONDITIONAL_OPERATIONS.includes(operation) || headers['if-none-match'] === '*';
 }
 
-/** The same with `--grant-reads`: what is absent is refused like what is closed, as S3 does where nothing may be listed. */
+/** The policy with `--grant-reads`. A missing object is denied too, as S3 does without the right to list. */
 export const createAddAndReadPolicy =
   ({ objects }: S3Memory) =>
   (request: S3Request): boolean =>
     isAllowedAddOnly(request) ||
     (request.operation === 'GetObject' && request.key.startsWith(PREFIX) && objects.has(request.key));
 
-/** The fake with a member's bucket and its policy, and a vault of ours to copy from. Waits take no time. */
+/** Starts a fake S3 with a member's bucket and policy, and our vault to copy from. Waits are recorded and skipped. */
 export async function startMemberBucketFixture(more: Partial<S3DestinationOptions> = {}) {
   const fake = await startFaultyS3();
   fake.memory.allows = isAllowedAddOnly;

@@ -5,10 +5,10 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, createHistoryFixture, createHistoryRunner, type HistoryFixture } from '../chain/toy-history.ts';
 import { buildBranch, extendChain } from '../chain/toy-network.ts';
 
-/** What goes out to members: nothing else of a vault ever does. */
+/** The only parts of a vault that members receive. */
 const MEMBER_PREFIXES = ['format.json', 'keys/', 'chain/'];
 
-/** What lies at a member to whom manifests up to `upTo` were delivered, and all files, which come before them. */
+/** Copies what a member would hold: all chain files, and the manifests up to number `upTo`. */
 export async function copyMemberFiles(from: Vault, to: Vault, upTo = Number.POSITIVE_INFINITY): Promise<void> {
   for (const prefix of MEMBER_PREFIXES) {
     for await (const { key } of from.list(prefix)) {
@@ -39,7 +39,7 @@ export async function createThreeRunHistory(): Promise<HistoryFixture> {
   return fixture;
 }
 
-/** Who has the key tells somebody else another story from the second manifest on; the first is the same. */
+/** Builds a second, validly signed history that shares the first manifest and differs from the second on. */
 export async function forkHistory({ vault, keys, node }: HistoryFixture): Promise<Vault> {
   const first = new MemoryVault();
   for (const [key, bytes] of vault.objects) {

@@ -88,7 +88,7 @@ export function createDeliveryFixture() {
     registry,
     openDestination,
     boundedBy,
-    /** A turn of reading back. */
+    /** Reads back a member's files once. */
     readBack: async (member: string, bounds: ReadBounds = { bytes: 1e9 }) => {
       const found = await readMember(vault, member);
       if (found === undefined) throw new Error(`there is no ${member}`);
@@ -109,7 +109,7 @@ export function createDeliveryFixture() {
     later: (seconds: number) => {
       now += seconds * 1000;
     },
-    /** What of the vault a member is to have in the end. */
+    /** The vault's keys that a member should end up with. */
     shared: () => [...vault.objects.keys()].filter((key) => /^(chain\/|keys\/|format\.json)/.test(key)).sort(),
     held: (member: string) => [...storeOf(member).objects.keys()].sort(),
     receipts: async (member: string) => Array.fromAsync(readDeliveryReceiptsNewestFirst(vault, member)),

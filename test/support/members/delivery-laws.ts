@@ -5,7 +5,7 @@ import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { DeliveryModel } from './delivery-model.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
-/** Who has the public key finds nothing wrong with them. */
+/** Verifies the delivery receipts with the public key, and returns the findings. */
 export async function checkReceiptsVerify({ vault }: DeliveryModel): Promise<string[]> {
   const publicKeys = [await unprovenSigner.publicKeyPem()];
   const { members } = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'structure' });
@@ -13,7 +13,7 @@ export async function checkReceiptsVerify({ vault }: DeliveryModel): Promise<str
   return members.flatMap(({ findings }) => findings.map(({ code, text }) => `${code}: ${text}`));
 }
 
-/** Receipts are a chain without a gap; of this registration they list what lies there, and nothing else. */
+/** Checks that a member's receipts form a signed chain without gaps, and list exactly the objects that it holds. */
 export function checkReceiptInvariants(model: DeliveryModel, id: string, atRest: boolean): string[] {
   const broken: string[] = [];
   const { since } = model.member(id);
@@ -35,7 +35,7 @@ export function checkReceiptInvariants(model: DeliveryModel, id: string, atRest:
   const there = model.placeOf(id).objects;
   const invented = [...listed].filter((key) => !there.has(key));
   if (invented.length > 0) broken.push(`receipts of ${id} list what is not there: ${invented[0]}`);
-  // A file whose answer was lost is met again by the next delivery: by none, while the member takes no files.
+  // The next delivery lists a file whose response was lost, unless the member has turned chain files off.
   const isMet = (key: string) => model.member(id).chainFiles !== false || !key.endsWith('.rlp');
   const unlisted = [...there.keys()].filter((key) => !listed.has(key) && isMet(key));
   if (atRest && unlisted.length > 0) broken.push(`receipts of ${id} do not list ${unlisted[0]}`);

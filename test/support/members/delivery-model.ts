@@ -21,11 +21,11 @@ import { VirtualTime } from '../virtual-time.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
 import { createToySigner, ToyHistory, unprovenSigner } from './toy-deliveries.ts';
 
-/** What may go out: everything else of a vault is private. */
+/** The keys that members may receive. The rest of a vault is private. */
 const SHARED =
   /^(format\.json|keys\/[0-9a-f]{64}\.(pem|endorsed-by-[0-9a-f]{64}\.sig)|chain\/[^/]+\/([^/]+\.rlp|records\/[^/]+\.json|runs\/[^/]+\/\d+\/agreement\.json|manifests\/\d{8}(\.json|-[0-9a-f]{64}\.sig)))$/;
 
-/** So long may a delivery that is under way not know what the registry says by now, by what its own docs promise. */
+/** The documented time that a running delivery may take to notice a change in the registry. */
 const MAX_REGISTRY_LAG_MS = 5_000;
 
 export const refusal: MemberFault = { name: 'ACCESS_DENIED', message: 'the policy says no', remedy: 'Mend it.' };
@@ -33,14 +33,14 @@ const hijacked: MemberFault = { name: 'ANOTHER_OWNER', message: 'it is somebody 
 
 export type Mode = 'well' | 'away' | 'loses answers' | 'hangs' | 'refuses' | 'slow';
 
-/** One place where files can go, with whatever a member's machine does wrong. */
+/** A member's storage, with its failure mode. */
 export class ModelDestination {
   readonly objects = new Map<string, Uint8Array>();
   readonly path: string;
   readonly copies: boolean;
   mode: Mode = 'well';
   stolen = false;
-  /** When it was replaced by another; nothing new goes there. */
+  /** When the member registered another destination. Nothing may be written here after that. */
   forbiddenAt = Number.POSITIVE_INFINITY;
   constructor(path: string, copies: boolean) {
     this.path = path;
@@ -48,7 +48,7 @@ export class ModelDestination {
   }
 }
 
-/** What delivers: it sees the vault until it dies, and knows when a member has refused it. */
+/** A delivering process: its view of the vault until it crashes, and when each member refused it. */
 export interface Process {
   readonly vault: CrashableVault;
   readonly due: ReadonlySet<string>;
@@ -58,29 +58,29 @@ export interface Process {
 export interface DeliveryRequest {
   readonly doom?: PlannedFailure | undefined;
   readonly bounds?: DeliverBounds;
-  /** Milliseconds until it is told to end. */
+  /** Milliseconds until the delivery is aborted. */
   readonly patience?: number;
 }
 
 export interface DeliveryOutcome {
   readonly ends?: Record<string, DeliveryResult>;
   readonly error?: unknown;
-  /** The vault, or the process, failed under way. */
+  /** The vault or the process failed during the delivery. */
   readonly failed: boolean;
-  /** Versions of the members that refused it. */
+  /** The registry entries of the members that refused it. */
   readonly refused: readonly Member[];
 }
 
 export const newSigner: Signer = createToySigner();
 
-/** A vault, members' stores and deliveries that fail as the numbers say; `broken` holds every law that was not kept. */
+/** A vault, members' stores and deliveries with seeded random faults. `broken` collects every violated invariant. */
 export class DeliveryModel {
   readonly vault = new MemoryVault();
   readonly time = new VirtualTime();
   readonly places = new Map<string, ModelDestination>();
   readonly histories: readonly ToyHistory[];
   readonly broken: string[] = [];
-  /** Bytes as they were sealed, while the vault's own are damaged. */
+  /** The original bytes of objects that a test has damaged in the vault. */
   readonly sealed = new Map<string, Uint8Array>();
   readonly registry = {
     vault: this.vault,
@@ -88,11 +88,11 @@ export class DeliveryModel {
     network: NetworkName.parse('acme'),
     by: 'a model',
   };
-  /** What happens once so many objects were put. */
+  /** Actions to run in the middle of a delivery, by the number of puts before them. */
   readonly middle = new Map<number, () => Promise<unknown>>();
-  /** Members that are to get nothing, since when. */
+  /** When each disabled or suspended member was switched off. */
   readonly off = new Map<string, number>();
-  /** Members that take no chain files, since when; and those that ever took none. */
+  /** When each member turned chain files off; `everWithout` has those that ever did. */
   readonly without = new Map<string, number>();
   readonly everWithout = new Set<string>();
   readonly #acts: Promise<unknown>[] = [];
@@ -100,7 +100,7 @@ export class DeliveryModel {
   readonly #read = new Map<string, { readonly value: unknown; readonly sha256: Sha256 }>();
   readonly #needs = new Map<string, readonly string[]>();
   puts = 0;
-  /** Of a delivery that is given none. Milliseconds. */
+  /** The default time limit of a delivery, in milliseconds. */
   patience = 60_000;
 
   constructor(random: SeededRandom, from: ReadonlyMap<string, Uint8Array> = new Map()) {
@@ -119,7 +119,7 @@ export class DeliveryModel {
     return this.placeAt(getDestinationPath(this.member(id)));
   }
 
-  /** As it was written last. */
+  /** The member's newest registry entry. */
   member(id: string): Member {
     const prefix = `members/${id}/`;
     const [newest = ''] = [...this.vault.objects.keys()]
@@ -129,7 +129,7 @@ export class DeliveryModel {
     return this.json<Member>(newest).value;
   }
 
-  /** What was written once is read once: a run looks at it after every step. */
+  /** Parses a vault object. Cached, because objects never change and a run checks them after every step. */
   json<T>(key: string): { readonly value: T; readonly sha256: Sha256 } {
     const bytes = this.vault.objects.get(key) ?? new Uint8Array();
     const known = this.#read.get(key) ?? { value: JSON.parse(Buffer.from(bytes).toString()), sha256: sha256(bytes) };
@@ -148,7 +148,7 @@ export class DeliveryModel {
     await updateMember(this.registry, id, { what: 'set', environmentBackupTarget: true });
   }
 
-  /** What the member, or a person, wants from now on. */
+  /** Changes a member's settings, as the member or an operator would. */
   async set(id: string, how: 'on' | 'off' | 'suspended' | 'resumed' | 'files' | 'no files'): Promise<void> {
     if (how === 'files' || how === 'no files') return this.#take(id, how === 'files');
     if (how === 'suspended') await updateMember(this.registry, id, { what: 'suspend', fault: refusal });
@@ -168,7 +168,7 @@ export class DeliveryModel {
     if (!chainFiles) this.everWithout.add(id);
   }
 
-  /** Everything that a member is to have, as the vault is now. */
+  /** The vault's keys that a member with these settings should have. */
   shared({ chains = null, chainFiles }: Pick<Partial<Member>, 'chains' | 'chainFiles'> = {}): string[] {
     const wanted = (key: string) => isWanted(key, chains) && (chainFiles !== false || !key.endsWith('.rlp'));
     return [...this.vault.objects.keys()].filter((key) => SHARED.test(key) && wanted(key)).sort();
@@ -245,7 +245,7 @@ export class DeliveryModel {
     if (place.copies && (own === undefined || sha256(own) !== item.sha256))
       throw new HistoryDamaged('damaged', 'Mend it.');
     const bytes = place.copies ? own : await readBody(body());
-    // Twice is what a flaky line asks for: the second reading is no less proved than the first.
+    // A retry on a flaky connection reads the body twice. The second read must be verified like the first.
     const again = this.#random.chance(0.05) && !place.copies ? await readBody(body()) : bytes;
     signal.throwIfAborted();
     process.vault.live();
@@ -268,7 +268,7 @@ export class DeliveryModel {
     if (late > (process.refused.get(member) ?? Infinity)) this.broken.push(`${member} refused, and was asked again`);
   }
 
-  /** Stores an object, and holds against the laws what a member sees from then on. */
+  /** Stores an object, and checks the invariants on what the member can now see. */
   #accept({ objects, path }: ModelDestination, key: string, bytes: Uint8Array, perhapsWithout: boolean): void {
     const reportViolation = (what: string) => this.broken.push(`${path}: ${what}`);
     const own = this.sealed.get(key) ?? this.vault.objects.get(key);

@@ -7,13 +7,13 @@ import { updateMember } from '../../../src/vault/members/members.ts';
 import { createDeliveryFixture } from './delivery-fixture.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
-/** Looks and turns as on AWS, over stores in memory. */
+/** Runs the delivery Lambdas' steps over in-memory stores: `look` lists the members behind, `turn` delivers to one. */
 export function createDeployedDelivery() {
   const fixture = createDeliveryFixture();
   const gauges: Record<string, number> = {};
   const journal = { note: () => {}, failure: () => {} };
   const busy = new Set<string>();
-  /** Members that a machine delivers to, and not what is deployed. */
+  /** Members that a self-hosted machine delivers to, instead of AWS. */
   const elsewhere = new Set<string>();
   const serves = ({ member }: Pick<Member, 'member'>) => !elsewhere.has(member);
   const ports = { ...fixture.registry, journal, network: fixture.registry.network, serves };
@@ -21,7 +21,7 @@ export function createDeployedDelivery() {
     const { member } = of as Readonly<Partial<Record<Dimension, string>>>;
     gauges[member === undefined ? name : `${name} ${member}`] = value;
   };
-  /** `meanwhile`: what happens before it is asked again who is at work. */
+  /** `meanwhile` runs during the wait before the busy members are listed again. */
   const look = (meanwhile = async (): Promise<void> => {}, concurrency = 1000) =>
     listMembers(
       {},
@@ -33,7 +33,7 @@ export function createDeployedDelivery() {
         fetchConcurrencyLimit: async () => concurrency,
       },
     );
-  /** As a member does by the API: in the registry it stands by another name than what a delivery writes. */
+  /** Updates the registry as a member does through the API: under its own name, not the delivery's. */
   const asked = async (member: string, act: MemberAction) =>
     void (await updateMember({ ...fixture.registry, by: 'the member' }, member, act));
   const turn = (member: string, milliseconds = 60_000) =>

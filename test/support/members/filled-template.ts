@@ -1,7 +1,7 @@
-/** What a template's pseudo parameters and resources are once it is deployed, such as `AWS::Region` or `Bucket.Arn`. */
+/** The deployed values of a template's pseudo parameters and resources, such as `AWS::Region` or `Bucket.Arn`. */
 export type Deployed = Readonly<Record<string, string>>;
 
-/** Does for a template what CloudFormation does when it is deployed. Throws where it does not know a name. */
+/** Resolves a template's intrinsic functions as CloudFormation would. Throws for an unknown name. */
 export function resolveTemplate(value: unknown, deployed: Deployed): unknown {
   const lookup = (name: string): string => {
     const found = deployed[name];

@@ -17,7 +17,7 @@ export const US = '999999999999';
 export const MEMBERS = { 'bank-a': '111111111111', 'bank-b': '222222222222', 'bank-c': '333333333333' } as const;
 export type MemberName = keyof typeof MEMBERS;
 
-/** A bucket of one party, and that party's way to all buckets. */
+/** One party's account, bucket and S3 client. */
 export interface Party {
   readonly account: string;
   readonly bucket: string;
@@ -26,11 +26,11 @@ export interface Party {
 
 interface Kind {
   readonly copies: boolean;
-  /** By default what this server is. */
+  /** Default: true, because this server is not AWS. */
   readonly otherServer?: boolean;
 }
 
-/** Ours and three members, each with a bucket with versions, on one server that enforces policies across accounts. */
+/** Starts an S3 server that enforces cross-account policies, with a versioned bucket for us and for three members. */
 export async function startFourParties(binary: string) {
   const server = await startVersitygw(binary, { versions: true });
   const clients: S3Client[] = [];
@@ -64,7 +64,7 @@ export async function startFourParties(binary: string) {
     members,
     ours,
     vault: createS3Vault(source),
-    /** What lies at a member, as the member sees it. */
+    /** A member's files, read with the member's own credentials. */
     share: (member: MemberName) => openPartyVault(members[member], getMemberPrefix('acme', member)),
     destination: (member: MemberName, { copies, otherServer = true }: Kind, of: Partial<Party> = {}): Destination =>
       createS3Destination(

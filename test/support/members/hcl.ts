@@ -1,4 +1,4 @@
-/** What a text in HCL says: `blocks` by their heads, such as `resource "aws_s3_bucket" "b"` → `resource.aws_s3_bucket.b`. */
+/** Parsed HCL. `blocks` are keyed by their headers: `resource "aws_s3_bucket" "b"` → `resource.aws_s3_bucket.b`. */
 export interface HclFile {
   readonly attributes: Readonly<Record<string, unknown>>;
   readonly blocks: Readonly<Record<string, HclFile>>;
@@ -43,7 +43,7 @@ class Reader {
     this.#lookup = lookup;
   }
 
-  /** Up to `close`, which is taken, too. */
+  /** Parses up to and including `close`. */
   body(close: '}' | ''): HclFile {
     const attributes: Record<string, unknown> = {};
     const blocks: Record<string, HclFile> = {};

@@ -8,17 +8,19 @@ export const REGION = 'eu-central-1';
 export const BUCKET = `ledgerhold-acme-bank-c-${MEMBER}-${REGION}-an`;
 export const KEY = `arn:aws:kms:${REGION}:${MEMBER}:key/1234abcd-12ab-34cd-56ef-1234567890ab`;
 
-/** A call at a member. Whoever calls may do everything as far as its own account goes: the member's side alone decides. */
+/**
+ * A call to a member's bucket or key. The caller's own account allows everything, so only the member's policy decides.
+ */
 export interface MemberCall {
-  /** ARN. */
+  /** The caller's ARN. */
   readonly by: string;
   readonly action: string;
-  /** Of the bucket, or of the key where the action is KMS's; default: the bucket or key itself. */
+  /** The object key. Default: the bucket itself. KMS actions ignore it. */
   readonly key?: string;
   readonly context?: Readonly<Record<string, string>>;
 }
 
-/** Decides calls by a bucket's or a key's policy; rejects if a call cannot be judged. */
+/** Simulates a bucket policy or a key policy. Rejects if the simulation fails. */
 export const createMemberIamSimulator =
   (policy: PolicyDocument) =>
   async ({ by, action, key, context = {} }: MemberCall): Promise<boolean> => {
@@ -31,7 +33,7 @@ export const createMemberIamSimulator =
           action,
           resource: { resource: isS3 ? (key === undefined ? bucket : `${bucket}/${key}`) : KEY, accountId: MEMBER },
           contextVariables: {
-            // The simulator does not tell it by itself. Of a session AWS gives the role's.
+            // The simulator does not set this key. For an assumed role, AWS uses the role's ARN.
             'aws:PrincipalArn': by.replace(/^arn:aws:sts::(\d+):assumed-role\/([^/]+)\/.*$/, 'arn:aws:iam::$1:role/$2'),
             'aws:SecureTransport': 'true',
             ...(isS3 && { 's3:TlsVersion': '1.3', 's3:ResourceAccount': MEMBER }),
@@ -50,8 +52,8 @@ export const createMemberIamSimulator =
   };
 
 /**
- * The simulator leaves out what a call says under `kms:EncryptionContext:…`, whose name holds a name of one's own. Under
- * the name of another text that such a call may have, and our policies do not use, it judges it like any other.
+ * The simulator drops `kms:EncryptionContext:…` keys, so this one passes as `kms:RequestAlias`, which our policies do
+ * not use.
  */
 const aliasEncryptionContext = <T>(spoken: T): T =>
   JSON.parse(JSON.stringify(spoken).replaceAll('kms:EncryptionContext:aws:s3:arn', 'kms:RequestAlias'));

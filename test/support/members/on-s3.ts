@@ -25,19 +25,19 @@ export const NETWORK = NetworkName.parse('acme');
 const US = '999999999999';
 const THIEF = '666666666666';
 
-/** How the objects of a member come into its bucket. */
+/** How objects reach a member's bucket: by server-side copy, single upload or multipart upload. */
 export type TransferMode = 'copies' | 'bodies' | 'parts';
 
-/** What was put under a key, by its versions; more than one is the same bytes again, or something was overwritten. */
+/** The versions of one key. Several different ETags mean that it was overwritten. */
 export interface Versions {
   readonly etags: readonly string[];
   readonly deleted: boolean;
 }
 
-/** Waits between tries take a fiftieth of what they take. */
+/** Retries wait a fiftieth of their usual time. */
 const pace = { wait: (ms: number) => sleep(ms / 50), random: Math.random };
 
-/** A real S3 server with accounts of ours, of members and of a thief, and a line to it that a test can spoil. */
+/** A real S3 server with accounts for us, the members and a thief, and a proxy that injects faults. */
 export class MembersOnS3 implements AsyncDisposable {
   readonly line: FaultyProxy;
   readonly #server: Versitygw;
@@ -51,7 +51,7 @@ export class MembersOnS3 implements AsyncDisposable {
     const server = await startVersitygw(binary, { versions: true });
     const line = await startFaultyProxy(server.endpoint);
     const keys = new Map<string, Awaited<ReturnType<Versitygw['createAccount']>>>();
-    // One after the other: they are lines of one file.
+    // One after the other, because the server keeps all accounts in one file.
     for (const account of [US, THIEF, ...ids.map(getAccountId)]) keys.set(account, await server.createAccount(account));
     return new MembersOnS3(server, line, (account) => keys.get(account) ?? server.credentials, ids);
   }
@@ -81,7 +81,7 @@ export class MembersOnS3 implements AsyncDisposable {
     return createS3Vault({ client: this.#us, bucket, prefix: NETWORK, account: US });
   }
 
-  /** A bucket of the member's own with the policy that it is told to have. */
+  /** Creates a member's bucket with the recommended policy. */
   async open(id: string, bucket: string, { versions = true } = {}): Promise<void> {
     const client = this.#owner(id);
     await client.send(new CreateBucketCommand({ Bucket: bucket }));
@@ -96,14 +96,16 @@ export class MembersOnS3 implements AsyncDisposable {
     await this.#owner(id).send(new PutBucketPolicyCommand({ Bucket: bucket, Policy }));
   }
 
-  /** The member takes back what its policy allowed us. */
+  /** The member revokes our access. */
   async shutOut(id: string, bucket: string): Promise<void> {
     await this.#owner(id).send(
       new PutBucketPolicyCommand({ Bucket: bucket, Policy: buildAllowAllPolicy(bucket, getAccountId(id)) }),
     );
   }
 
-  /** The member deletes its bucket, without versions, and another account makes one of that name, which lets us do anything. */
+  /**
+   * The member deletes its unversioned bucket, and another account recreates it with a policy that lets us do anything.
+   */
   async hijack(id: string, bucket: string): Promise<void> {
     const client = this.#owner(id);
     const { Contents = [] } = await client.send(new ListObjectsV2Command({ Bucket: bucket }));
@@ -124,11 +126,11 @@ export class MembersOnS3 implements AsyncDisposable {
     return { kind: 'bucket', bucket: id, region: this.#server.region, account: getAccountId(id) };
   }
 
-  /** What lies at a member, as the member sees it. */
+  /** A member's files, read with the member's own credentials. */
   share = (id: string, bucket: string): Vault =>
     createS3Vault({ client: this.#owner(id), bucket, account: getAccountId(id), prefix: getMemberPrefix(NETWORK, id) });
 
-  /** As it is delivered to, over the line. Every bucket here is OVERWRITABLE, which is no fault of its owner. */
+  /** The member's destination, through the proxy. Ignores OVERWRITABLE, which this server causes for every bucket. */
   destination(id: string, bucket: string, way: TransferMode, vaultBucket: string): Destination {
     const source = { client: this.#ours, bucket: vaultBucket, prefix: NETWORK, account: US };
     const destination = createS3Destination(
@@ -157,7 +159,7 @@ export class MembersOnS3 implements AsyncDisposable {
     let at: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
     for (let more = true; more; ) {
       const page = await this.#owner(id).send(new ListObjectVersionsCommand({ Bucket: bucket, Prefix, ...at }));
-      // The last of a page is the first of the next one.
+      // The server repeats a page's last version on the next page.
       for (const { Key = '', ETag = '', VersionId = '' } of page.Versions ?? []) {
         etags.set(Key, new Map([...(etags.get(Key) ?? []), [VersionId, ETag]]));
       }

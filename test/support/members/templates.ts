@@ -11,7 +11,7 @@ import { BUCKET, KEY, MEMBER, REGION } from './iam.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** What a template makes, in the words of CloudFormation, deployed to `MEMBER` and `REGION`. */
+/** The policies that a template creates when it is deployed to `MEMBER` and `REGION`. */
 export interface MemberPolicies {
   readonly bucketPolicy: PolicyDocument;
   readonly keyPolicy?: PolicyDocument;
@@ -27,7 +27,7 @@ interface Names {
   readonly BucketNamePrefix?: string;
 }
 
-/** Each resource by its type, of a template that has one of each, with all filled in. */
+/** Resolves a template's resources, and indexes them by type. Each type must occur only once. */
 export function indexResourcesByType(template: {
   readonly Resources: Record<string, Resource>;
 }): Record<string, Resource> {
@@ -49,7 +49,7 @@ export function parseCloudFormationPolicies(text: string): MemberPolicies {
   return { bucketPolicy, ...(keyPolicy && { keyPolicy }) };
 }
 
-/** The module as it is with these data sources and what AWS calls its resources. Throws where it names what it has not. */
+/** Parses a Terraform module, with fixed values for its data sources and resources. Throws for an unknown reference. */
 export function parseTerraformModule(text: string): HclFile {
   const known: Record<string, string> = {
     'data.aws_caller_identity.current.account_id': MEMBER,
@@ -81,7 +81,7 @@ export function parseTerraformPolicies(text: string): MemberPolicies {
   return { bucketPolicy, ...(keyPolicy && { keyPolicy }) };
 }
 
-/** Runs the app that was printed, as it is but for where the package lies, and reads what it synthesizes. */
+/** Synthesizes a printed CDK app, with its import pointed at this checkout, and returns its policies. */
 export async function synthesizeCdkPolicies(source: string): Promise<MemberPolicies> {
   const outdir = await mkdtemp(join(tmpdir(), 'ledgerhold-member-cdk-'));
   try {

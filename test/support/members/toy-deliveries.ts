@@ -9,7 +9,7 @@ import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { endorseKey, storeSignerPublicKey } from '../../../src/vault/trust.ts';
 
-/** A key of its own, in memory. */
+/** A signer with a new in-memory key. */
 export function createToySigner(): Signer {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
@@ -20,20 +20,20 @@ export function createToySigner(): Signer {
   };
 }
 
-/** Of tests that hold no signature against a key from outside. */
+/** A shared signer, for tests that do not care which key signs. */
 export const unprovenSigner = createToySigner();
 
 const hashText = (text: string): string => `0x${createHash('sha256').update(text).digest('hex')}`;
 const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex') as Sha256;
 
-/** A history whose files are any bytes: what delivers never looks into them. */
+/** A chain history whose files hold arbitrary bytes: deliveries never parse them. */
 export class ToyHistory {
   readonly vault: Vault;
   readonly node: string;
-  /** Of the next manifest; `endorser` vouches for one that is new. */
+  /** Signs the next manifest. If it is a new key, `endorser` endorses it. */
   signer: Signer;
   endorser: Signer | undefined;
-  /** The newest record: the next manifest may say that the chain has left it. */
+  /** The newest record, which the next manifest may mark as orphaned. */
   #newest: ChainManifest['records'][number] | undefined;
   #previous: Sha256 | null = null;
   #seq = 0;
@@ -49,12 +49,12 @@ export class ToyHistory {
     return this.#blocks === 0;
   }
 
-  /** Seals a manifest over as many files as bodies are given. */
+  /** Writes one file for each body, and a signed manifest for them. */
   async seal(...bodies: readonly Uint8Array[]): Promise<void> {
     await this.sealAfter([], ...bodies);
   }
 
-  /** The same, where the chain has left the newest record. */
+  /** Like `seal`, after a reorganization that orphans the newest record. */
   async reorganise(...bodies: readonly Uint8Array[]): Promise<void> {
     await this.sealAfter(this.#newest === undefined ? [] : [this.#newest], ...bodies);
   }

@@ -2,10 +2,9 @@ import type { PolicyStatement } from '../../../src/core/members/bucket-policy.ts
 import { buildBucketArn, buildMemberBucketPolicy, type MemberAccess } from '../../../src/core/members/policy.ts';
 
 /**
- * The product's policy for a member's bucket, as far as versitygw knows its words. Its principals are access keys, which
- * here are the numbers of accounts, and not roles; it has no `NotAction` and no `NotResource`, and of the conditions
- * neither the one by which nothing is overwritten nor those about encryption. What it denies by these is left out, so that
- * this policy denies less than ours, and allows the same. A bucket with a policy wants its `owner` named, too.
+ * Translates our policy for a member's bucket to what versitygw supports. Its principals are access keys (here, account
+ * numbers), not roles. It lacks `NotAction`, `NotResource`, and the conditions on overwriting and encryption, so those
+ * denials are left out: the result allows the same and denies less. The bucket's `owner` must be named too.
  */
 export function buildVersitygwPolicy(access: MemberAccess, owner: string): string {
   const { Version, Statement: ours } = buildMemberBucketPolicy(access);
@@ -19,7 +18,7 @@ export function buildVersitygwPolicy(access: MemberAccess, owner: string): strin
   return JSON.stringify({ Version, Statement: [rules, ...known] });
 }
 
-/** About our role alone, by what may be done where. */
+/** Whether a statement has only actions, resources, and the condition that names our role. */
 function isKnown({ Action, Resource, Condition = {} }: PolicyStatement): boolean {
   const role = Object.keys(Condition).join() === 'ArnEquals';
   return role && Object.keys(Condition['ArnEquals'] ?? {}).join() === 'aws:PrincipalArn' && Boolean(Action && Resource);

@@ -17,9 +17,9 @@ export const hasBackrest: boolean = await run('pgbackrest', ['version']).then(
 
 /** A repository of pgBackRest for throwaway servers. */
 export interface BackrestRepository {
-  /** Leads `pgbackrest` to it. */
+  /** Points `pgbackrest` at this repository. */
   readonly environment: { readonly PGBACKREST_CONFIG: string };
-  /** Settings of servers that archive here. Each does from `archive` on. */
+  /** Server settings for archiving here. Archiving starts with `archive`. */
   readonly settings: Readonly<Record<string, string>>;
   /** Begins the archives of these servers, each with a base backup. */
   archive(servers: ReadonlyMap<string, ThrowawayPostgres>): Promise<void>;
@@ -28,7 +28,7 @@ export interface BackrestRepository {
   remove(): Promise<void>;
 }
 
-/** Until everything is archived that these servers have committed by now. Only while they work. */
+/** Waits until these servers have archived all their commits so far. They must keep writing meanwhile. */
 export async function waitForWalArchive(servers: Iterable<ThrowawayPostgres>): Promise<void> {
   for (const server of servers) {
     const client = await connectPostgres(server.url('postgres'));

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 const SEGMENT_BYTES = 2 ** 20;
 const PAGE_BYTES = 8192;
 
-/** A file of the log is named `timeline:number`. It has 1 MiB, so that 4096 of them fill a folder. */
+/** The contents of a fake WAL archive. A segment is named `timeline:number` and has 1 MiB, so 4096 fill a folder. */
 export interface FakeArchive {
   /** `stop`: milliseconds since 1970. */
   readonly backups: readonly { readonly segment: string; readonly stop: number; readonly error?: boolean }[];

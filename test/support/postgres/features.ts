@@ -1,20 +1,20 @@
 import type pg from 'pg';
 import type { LeftOut } from '../../../src/core/restore/left-out.ts';
 
-/** A server on which `FEATURES` are made: its superuser's connection, and connections to a database as somebody. */
+/** A server for `makeFeatures`: its superuser's connection, and a way to connect as other users. */
 export interface FeatureServer {
   readonly admin: pg.Client;
   connect(database: string, user?: string): Promise<pg.Client>;
   /** Where the server may make a folder, for a tablespace. */
   readonly folder: string;
-  /** Of the server: such as 15. */
+  /** The major version, such as 15. */
   readonly version: number;
 }
 
 /** Who owns the node's tables, and who only has rights there; `audit` owns a table that the node does not. */
 export const ROLES = { node: 'node', auditor: 'auditor', audit: 'audit' } as const;
 
-/** What the node does with its database: reads, writes, makes a table, calls functions that name no schema. */
+/** The node's workload: it reads, writes, creates a table, and calls functions without naming their schema. */
 const NODE_WORKLOAD = [
   'SELECT count(*) FROM ledger.events',
   "INSERT INTO ledger.events (id, body) VALUES (1000 + floor(random() * 1000000), 'Later')",
@@ -33,7 +33,7 @@ const BY_NODE = [
   'SET search_path TO ledger',
   `CREATE FUNCTION plain(t text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower(t)'`,
   `CREATE FUNCTION slug(t text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN plain(t); END'`,
-  // The server looks into one in SQL as soon as a table is made that calls it.
+  // The server parses an SQL function as soon as a table that calls it is created.
   `CREATE FUNCTION neat(t text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT plain(t)'`,
   `CREATE TABLE notes (t text CHECK (neat(t) <> ''), neat text GENERATED ALWAYS AS (neat(t)) STORED)`,
   `INSERT INTO notes VALUES ('Ab')`,
@@ -62,14 +62,14 @@ const BY_NODE = [
   'CREATE EXTENSION pgcrypto',
 ];
 
-/** From 17 on these find no function without its schema, and cannot be made. */
+/** From PostgreSQL 17 on these fail, because they cannot find a function without its schema. */
 const UP_TO_16 = [
   'SET search_path TO ledger',
   'CREATE INDEX events_by_slug ON events (slug(body))',
   'CREATE MATERIALIZED VIEW slugs AS SELECT slug(body) AS slug FROM events',
 ];
 
-/** Made by a superuser, and by nobody else. */
+/** Objects that only a superuser can create. */
 const BY_SUPERUSER = [
   'CREATE EXTENSION pg_stat_statements',
   'CREATE VIEW public.slow AS SELECT query FROM pg_stat_statements',
@@ -87,7 +87,7 @@ const run = async (client: pg.Client, statements: readonly string[]): Promise<vo
   for (const statement of statements) await client.query(statement);
 };
 
-/** Makes one database that has them all, and the tablespace that it needs; `ROLES` can log in already. */
+/** Creates a database with all of the objects above, and its tablespace. `ROLES` must exist already. */
 export async function makeFeatures(server: FeatureServer, database: string, icu: boolean): Promise<void> {
   const { admin, folder } = server;
   const sorts = icu && server.version >= 15 ? `LOCALE_PROVIDER icu ICU_LOCALE 'en-US'` : '';
@@ -112,7 +112,7 @@ export async function makeFeatures(server: FeatureServer, database: string, icu:
   }
 }
 
-/** What the database is beside its content; the mark of a restore is none of it. */
+/** Reads a database's owner, locale, rights and settings. Leaves out its comment, which a restore uses as a marker. */
 export async function readDatabaseProperties({ admin }: FeatureServer, database: string): Promise<unknown> {
   const { rows } = await admin.query(
     `SELECT pg_get_userbyid(datdba) AS owner, pg_encoding_to_char(encoding) AS encoding, datcollate, datctype, datconnlimit,
@@ -143,7 +143,7 @@ export async function readAllRows(server: FeatureServer, database: string): Prom
   return contents;
 }
 
-/** Does what the node did before, as the node; rejects with what it may no longer do. */
+/** Runs the node's workload under the node's role. Rejects if a statement fails. */
 export async function runNodeWorkload(server: FeatureServer, database: string): Promise<void> {
   const client = await server.connect(database, ROLES.node);
   try {
@@ -157,7 +157,7 @@ export async function runNodeWorkload(server: FeatureServer, database: string): 
 export const normalizeSchemaDump = (dump: string): string[] =>
   dump.split('\n').filter((line) => line !== '' && !/^(?:--|\\(?:un)?restrict )/.test(line));
 
-/** What an ordinary owner's restore leaves out of it. */
+/** What a restore by the node's role, which is no superuser, leaves out. */
 export const LEFT_OUT_BY_NODE: readonly LeftOut['what'][] = [
   'EXTENSION pg_stat_statements',
   'CAST (text AS bytea)',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readAndVerifyDumpFile } from '../../../src/io/postgres/imports/given-dump.ts';
 
-/** What an import stores of this file or folder. */
+/** Converts a dump file or folder to the bytes that an import stores. */
 export async function convertFile(file: string): Promise<Buffer> {
   const dump = await readAndVerifyDumpFile(file, {
     queries: [],
@@ -15,7 +15,7 @@ export async function convertFile(file: string): Promise<Buffer> {
   return Buffer.concat(await Array.fromAsync(dump.open(new Date()), (piece) => Buffer.from(piece)));
 }
 
-/** The same of what the `pg_dump` in `tools` writes with these options. */
+/** Runs the `pg_dump` in `tools` with these options, and converts its output. */
 export async function dumpAndConvert(tools: string, url: string, options: string): Promise<Buffer> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-imported-'));
   try {

@@ -22,7 +22,7 @@ export async function restoreDump(
   }
 }
 
-/** What `pg_dump` says of a database, with the rows of each table sorted: its objects, owners, rights and contents. */
+/** Dumps a database as SQL that can be compared: objects, owners, rights, and a digest of each table's sorted rows. */
 export async function dumpAsSortedSql(tools: string, url: string): Promise<string> {
   const settings = { encoding: 'latin1', maxBuffer: 2 ** 28 } as const;
   const { stdout } = await promisify(execFile)(join(tools, 'pg_dump'), [url], settings);

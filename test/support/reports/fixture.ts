@@ -131,7 +131,7 @@ export async function createReportFixture() {
       const members = (await readMembers(vault)).members.map(({ value }) => value);
       await deliverOrThrow({ ...registry, signer: keys.signer, openDestination, signal: AbortSignal.any([]) }, members);
     },
-    /** About the first day, an hour after its end. */
+    /** Builds the report for the first day, an hour after its end. */
     report: (changes: Partial<ReportOptions> = {}): Promise<Report> =>
       buildVaultReport({
         vault,

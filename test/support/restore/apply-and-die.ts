@@ -5,7 +5,7 @@ import { createAgeDecryption } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 
-/** What a test tells the process that is to die: it applies the plan and kills itself at the given step. */
+/** The input of this program, on stdin. It applies the plan, and kills itself at the given step. */
 export interface CrashRequest {
   readonly plan: RestorePlan;
   readonly vault: string;

@@ -27,7 +27,7 @@ signing: { keyFile: ./signing-key.pem }
 nodes:
 `;
 
-/** What RDS creates is available at the first look. */
+/** New instances and clusters are available at the first poll. */
 const INSTANTLY_AVAILABLE: Handlers = Object.fromEntries(
   ['DescribeDBInstances', 'DescribeDBClusters'].map((action): [string, Handlers[string]] => [
     action,
@@ -40,8 +40,8 @@ const INSTANTLY_AVAILABLE: Handlers = Object.fromEntries(
 );
 
 /**
- * A network on a fake RDS whose runs take the real steps with the sources of its last deployment, and the command line with
- * the present config. `nodes`: the config's list.
+ * A network on a fake RDS. Backups use the config as last deployed, and the command line uses the current one. `nodes`
+ * is the config's list of nodes.
  */
 export async function deployNetwork(nodes: string) {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-deployed-'));
@@ -75,7 +75,7 @@ export async function deployNetwork(nodes: string) {
     encryption: { encoding: undefined, filter: () => (source: AsyncIterable<Uint8Array>) => source },
     place: undefined,
   };
-  // A restore looks at RDS every 15 seconds.
+  // A restore polls RDS every 15 seconds.
   const realTimeout = setTimeout;
   const skipPollDelay = (work: () => void, milliseconds = 0) =>
     realTimeout(work, milliseconds === 15_000 ? 0 : milliseconds);

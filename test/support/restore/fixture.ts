@@ -20,18 +20,20 @@ import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../
 import { runBackupInProcess } from '../sets/splice-backups.ts';
 import { generateKeys, type Keys } from '../sets/toy-sets.ts';
 
-/** One set of a toy validator, in a folder, and databases to restore it over. */
+/** One backup of a toy validator in a folder vault, and databases to restore it over. */
 export interface RestoreFixture {
   readonly folder: string;
   readonly network: DemoNetwork;
   readonly vault: Vault;
   readonly keys: Keys;
   readonly identity: string;
-  /** Takes one more set; resolves to its number. */
+  /** Takes another backup. */
   backup(slot: string): Promise<void>;
-  /** Copies of both databases, as they were at the set, under names of their own; and a plan that is to replace them. */
+  /**
+   * Creates the empty databases `NAME_app` and `NAME_participant`, and a plan that restores the first backup over them.
+   */
   target(name: string): Promise<{ plan: RestorePlan; options: ApplyOptions }>;
-  /** Every database of the server whose name starts so. */
+  /** Lists the server's databases whose names start with `prefix`. */
   databases(prefix: string): Promise<string[]>;
   stop(): Promise<void>;
 }

@@ -23,11 +23,11 @@ type Replaced = readonly { readonly member: Member; readonly events: Events }[];
 /** A network after a disaster, and the events in every state that its parts can have. */
 export interface LostNetwork {
   readonly parts: readonly Part[];
-  /** Whether two states of two parts can live together, by their events and not by their positions. */
+  /** Whether two parts' states are consistent, judged by their real events and not by their positions. */
   agree(one: readonly [part: number, state: number], other: readonly [part: number, state: number]): boolean;
 }
 
-/** Works for a while, with backups and earlier restores. Then some components are lost. */
+/** Simulates a network with backups and earlier restores, and then loses some of its components. */
 export function generateLostNetwork(seed: number): LostNetwork {
   const random = createSeededRandom(seed);
   const fixture: World = { random, members: generateMembers(random), clock: 1, replaced: [] };
@@ -46,7 +46,7 @@ interface World {
   readonly random: SeededRandom;
   readonly members: readonly Member[];
   clock: number;
-  /** By the newest restore. Empty if it cannot be undone. */
+  /** What the newest restore has replaced. Empty if it cannot be undone. */
   replaced: Replaced;
 }
 
@@ -84,7 +84,7 @@ const getMember = (fixture: World, id: string): Member => {
   return found;
 };
 
-/** One component goes on: a source has a new event, or a reader reads some of those that it lacks. */
+/** Advances one component: a sequencer gets a new event, or a reader catches up on some of its source's. */
 function advanceComponent(fixture: World): void {
   const { random } = fixture;
   const member = random.one(fixture.members);
@@ -109,7 +109,7 @@ const id = (fixture: World): number => {
   return fixture.clock;
 };
 
-/** Readers first, and the others go on meanwhile. */
+/** Backs up a node, readers first, while the network keeps running. */
 function capture(fixture: World, node: string): void {
   const mine = fixture.members.filter((each) => each.node === node);
   const set = `${node}/${(mine[0]?.sets.length ?? 0) + 1}`;
@@ -135,7 +135,7 @@ function promoteStandby(fixture: World): void {
   restore(fixture);
 }
 
-/** Sets one component back, if any, and every reader that then has events that its source lacks. */
+/** Restores `first`, if given, and every reader that then has events that its source lacks. */
 function restore(fixture: World, first?: Member): void {
   const replaced: Replaced[number][] = [];
   let isWhole = true;
@@ -149,11 +149,11 @@ function restore(fixture: World, first?: Member): void {
     if (state === undefined && !isWrong) continue;
     replaced.push({ member, events: member.events });
     if (state === undefined) isWhole = false;
-    // Without a set it begins again, from what everybody knows.
+    // Without a usable backup it starts again from the first event.
     member.events = state?.events ?? Object.fromEntries(Object.keys(member.events).map((scope) => [scope, [0]]));
     if (state === undefined) {
       member.restored.length = 0;
-      // What read from it, too, has nothing to do with the new one.
+      // Its own backups and those of its readers do not fit the new component.
       for (const each of fixture.members) if (each === member || each.reads.includes(member.id)) each.sets.length = 0;
     }
     if (state !== undefined) member.restored.push({ at: id(fixture), set: state.set });
@@ -161,7 +161,7 @@ function restore(fixture: World, first?: Member): void {
   fixture.replaced = isWhole ? replaced : [];
 }
 
-/** Gives what the newest restore has replaced its old events again, if everybody then still agrees. */
+/** Undoes the newest restore, if the network is still consistent afterwards. */
 function undo(fixture: World): void {
   const now = new Map(fixture.members.map((member) => [member, member.events]));
   for (const { member, events } of fixture.replaced) member.events = events;

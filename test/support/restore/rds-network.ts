@@ -21,15 +21,15 @@ export interface RdsNetwork extends AsyncDisposable {
   readonly rds: FakeRds;
   /** The time of RDS, which a test may change. */
   readonly clock: { now: number };
-  /** A set of snapshots, sealed at this time. */
+  /** Takes a backup of snapshots at this time. */
   backup(node: RdsNode, at: number): Promise<void>;
   /** Runs the command line. `off`: milliseconds that its clock is ahead of RDS. */
   cli(args: readonly string[], off?: number): Promise<CliResult>;
 }
 
 /**
- * `url`: each component's database on a real server, which stands for every instance that RDS makes of it. Absent: nobody
- * can read positions.
+ * `url` gives each component's database on a real server, which stands in for every RDS instance of it. Without it,
+ * positions cannot be read.
  */
 export async function startRdsNetwork(url?: (component: string) => string): Promise<RdsNetwork> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-points-'));

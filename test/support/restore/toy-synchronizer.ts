@@ -51,13 +51,13 @@ export interface ToySynchronizer {
   server(role: ToyRole): ThrowawayPostgres;
   /** From the next `start` on, the component uses the database at another address. */
   move(role: ToyRole, url: string): void;
-  /** Lets it work until it is stopped. Readers first catch up with what their source has. */
+  /** Produces events until it is stopped. Readers first catch up with their sources. */
   start(): void;
-  /** Ends the work after the current event, and all connections. */
+  /** Stops after the current event, and closes all connections. */
   stop(): Promise<void>;
-  /** Ends servers while it works, as a power failure does. */
+  /** Stops these servers in the middle of the work, as a power failure does. */
   crash(roles: readonly ToyRole[]): Promise<void>;
-  /** Resolves when the app has got one more event. Only while it works. */
+  /** Resolves when the app has one more event. Call it only between `start` and `stop`. */
   oneEvent(): Promise<void>;
   /** Destroys a database. */
   lose(role: ToyRole): Promise<void>;

@@ -3,7 +3,7 @@ import { Captured } from '../../../src/core/sets/receipts.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 
-/** Seals a set whose receipts have these notes. */
+/** Takes a toy backup whose receipts have these notes. */
 export async function sealSetWithNotes(
   vault: Vault,
   node: string,

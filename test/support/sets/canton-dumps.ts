@@ -46,7 +46,7 @@ export function renderPlainDump(facts: Facts): string {
   ].join('\n');
 }
 
-/** Two questions to one table ask for different columns of the same rows. */
+/** Two queries of one table return different columns of the same rows. */
 const mergeRows = (answers: readonly (readonly FactRow[])[]): FactRow[] =>
   Array.from({ length: Math.max(...answers.map(({ length }) => length)) }, (_, at) =>
     Object.assign({}, ...answers.map((rows) => rows[at])),

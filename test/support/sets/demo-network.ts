@@ -13,7 +13,7 @@ export interface DemoNetwork extends Network {
   readonly participantUrl: string;
 }
 
-/** A toy validator at work on a PostgreSQL of its own. */
+/** Starts a toy validator under load, on its own PostgreSQL server. */
 export async function startPostgresDemoNetwork(options: Partial<NetworkOptions> = {}): Promise<DemoNetwork> {
   const engine = await startPostgresEngine();
   const { server } = engine;
@@ -33,7 +33,7 @@ export async function startPostgresDemoNetwork(options: Partial<NetworkOptions> 
 
 export async function connectPostgres(connectionString: string): Promise<pg.Client> {
   const client = new pg.Client({ connectionString });
-  // A connection that ends between two queries is told of by the next query.
+  // If the connection drops between two queries, the next query reports it.
   client.on('error', () => {});
   await client.connect();
   return client;

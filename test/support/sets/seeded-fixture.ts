@@ -13,7 +13,7 @@ import { AnswerLost, type Call, type Params, Refusal } from '../../fakes/snapsho
 import type { SeededRandom } from '../numbers.ts';
 import { type Keys, toyProtocol } from './toy-sets.ts';
 
-/** Two side by side, then the ledger, then what follows it. */
+/** `app` and `wallet` are backed up in parallel, then `ledger`, then `archive`. */
 export const COMPONENTS = ['app', 'wallet', 'ledger', 'archive'].map((name) => ComponentName.parse(name));
 export const ORDER = [
   ['app', 'ledger'],
@@ -32,7 +32,7 @@ export const BEFORE: Readonly<Record<string, readonly string[]>> = {
   archive: ['app', 'wallet', 'ledger'],
 };
 
-/** A Lambda that ended between two effects: nothing of it does anything any more. */
+/** Thrown by every side effect of a Lambda that was killed. */
 export class Killed extends Error {
   override readonly name: string;
   constructor(name: string) {
@@ -43,17 +43,17 @@ export class Killed extends Error {
 
 /** One call of one step. */
 interface Invocation {
-  /** Effects until it is killed. */
+  /** Side effects left until it is killed. */
   left: number;
   readonly after: boolean;
   readonly error: string;
-  /** Its clock is off by so many milliseconds. */
+  /** Its clock's error, in milliseconds. */
   readonly skew: number;
   /** Snapshots that it has seen to be available. */
   readonly seen: Set<string>;
 }
 
-/** A node whose databases lie in an RDS that fails as the numbers say, and steps that are killed between any two effects. */
+/** A node on a fake RDS with seeded random faults, whose steps can be killed between any two side effects. */
 export function createSeededFixture(random: SeededRandom, keys: Keys, node: NodeName) {
   const vault = new MemoryVault();
   const now = () => new Date();
@@ -125,7 +125,9 @@ export function createSeededFixture(random: SeededRandom, keys: Keys, node: Node
 
 export type SeededFixture = ReturnType<typeof createSeededFixture>;
 
-/** The SDK's client without what it does on the wire, which would be most of the time; `test/aws` has it whole. */
+/**
+ * An RDS client that skips serialization and HTTP, which would take most of the time. `test/aws` tests the real one.
+ */
 const createDirectClient = (call: Call): RDSClient =>
   ({
     send: async ({ constructor, input }: { constructor: { name: string }; input: Params }) => {
@@ -140,7 +142,7 @@ const createDirectClient = (call: Call): RDSClient =>
     },
   }) as unknown as RDSClient;
 
-/** The law, held to at every call that takes effect: who is created has seen its predecessors available, in its own call. */
+/** Checks that a step creates a snapshot only after that same invocation has seen all its predecessors available. */
 function withOrderCheck(
   rds: ReturnType<typeof createFakeRds>,
   invocations: AsyncLocalStorage<Invocation>,
@@ -160,7 +162,7 @@ function withOrderCheck(
       const component = tags[TAG.component] ?? '';
       for (const before of BEFORE[component] ?? []) {
         const id = findSnapshotId(tags, before);
-        // Deleted between the look and the call: then it was seen all the same.
+        // A predecessor that was deleted after the check still counts as seen.
         if (tags[`${AFTER_TAG}${before}`] === undefined) broken.push(`${component} does not cite ${before}`);
         if (id === undefined ? seen.size === 0 : !seen.has(id)) broken.push(`${component} before ${before} was seen`);
       }

@@ -21,14 +21,14 @@ import type { Keys } from './toy-sets.ts';
 export interface BackupFixture {
   /** The text of a ledgerhold.yaml; what it says of vault, keys and encryption is not used. */
   readonly yaml: string;
-  /** What `{ env: NAME }` in it finds. */
+  /** The variables for `{ env: NAME }` in the config. */
   readonly env: Readonly<Record<string, string>>;
   readonly vault: Vault;
   readonly keys: Keys;
   readonly encryption: Encryption;
-  /** Instead of the registry's, by the same name: what a faulty backup might believe. */
+  /** Replaces the registered protocol of the same name, to simulate a faulty backup. */
   readonly protocol?: Protocol;
-  /** Done before the capture of a component begins. */
+  /** Called before each component is backed up. */
   readonly before?: (component: string) => Promise<void>;
 }
 

@@ -21,7 +21,7 @@ export interface Topology {
   readonly env: Readonly<Record<string, string>>;
   /** `NAME: { role, reads, postgres }` for each of these; default: for all. */
   components(names?: readonly string[]): string;
-  /** One event: the sequencers order it, the others receive it, each app reads its own participant. */
+  /** Processes one event: the sequencers order it, the others receive it, and each app reads its own participant. */
   event(): Promise<void>;
   stop(): Promise<void>;
 }

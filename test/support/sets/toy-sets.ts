@@ -23,7 +23,7 @@ const law: Invariant = {
   broken: 'the app would know of what the ledger has forgotten',
 };
 
-/** The smallest protocol with an order and a law: `app` before `ledger`; what the app has seen the ledger has. */
+/** A minimal protocol: `app` is backed up before `ledger`, and must not be ahead of it. */
 export const toyProtocol: Protocol = {
   name: 'toy',
   title: 'Toy',
@@ -139,7 +139,7 @@ export interface ToyFixture {
   readonly isHolderGone?: (holder: string) => boolean;
 }
 
-/** With these a toy gives its identities out. */
+/** Readings with which a toy backup includes the node's identities. */
 export const whole: { readonly identities: Reading } = {
   identities: { status: 'known', role: 'identities', identity: 'toy', counters: [] },
 };
@@ -149,7 +149,7 @@ export const healthy: Readonly<Record<'app' | 'ledger', Reading>> = {
   ledger: buildReading('ledger', 'end', 7),
 };
 
-/** The steps of one run, one after the other, as the workflow takes them. */
+/** The real steps of one backup over toy captures, for a test to call in the workflow's order. */
 export function createToySteps(fixture: ToyFixture, run: Run, readings: Readonly<Record<string, Reading>> = healthy) {
   const now = fixture.now ?? (() => new Date('2026-11-01T00:00:00Z'));
   const ports = {
@@ -175,7 +175,7 @@ export function createToySteps(fixture: ToyFixture, run: Run, readings: Readonly
   };
 }
 
-/** One whole run. */
+/** Runs all steps of one toy backup. */
 export async function runToyBackup(
   fixture: ToyFixture,
   slot: string,

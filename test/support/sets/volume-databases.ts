@@ -19,7 +19,7 @@ const TABLES = {
     CREATE TABLE seq_block_height (height bigint, latest_event_ts bigint);`,
 };
 
-/** Settings of a server whose files are whole at any moment. */
+/** Settings with which a server's files are crash-consistent at any moment. */
 export const CRASH_SAFE_SETTINGS = { fsync: 'on', full_page_writes: 'on', synchronous_commit: 'on' };
 
 /** A server with the databases of a participant and its sequencer, as they are on a volume. */

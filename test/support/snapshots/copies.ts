@@ -25,10 +25,10 @@ export const SECOND = '222222222222';
 export const KEY = `arn:aws:kms:eu-central-1:${FIRST}:key/11111111-1111-1111-1111-111111111111`;
 
 const kinds = { app: 'instance', ledger: 'cluster' } as const;
-/** They sign the sets of `seal`. */
+/** The keys that sign the backups of `seal`. */
 export const keys = generateKeys();
 
-/** Two accounts, each with its vault and its RDS; sets of two snapshots, of an instance and of a cluster. */
+/** Two accounts, each with a vault and an RDS. A backup has two snapshots: of an instance and of a cluster. */
 export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {}) {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const now = () => new Date(time);
@@ -76,7 +76,7 @@ export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {
   };
 }
 
-/** A sealed set, whose snapshots lie in the first account as the capture would have left them. */
+/** Takes a backup, and creates its snapshots in the first account. */
 export async function seal(
   slot: string,
   {
@@ -115,7 +115,7 @@ async function ensureSnapshot(here: ReturnType<typeof createFakeRds>, { id, kind
   here.log.length = 0;
 }
 
-/** All that sets cite, oldest set first. */
+/** The snapshot references of all backups, oldest first. */
 export async function listSnapshotReferences(vault: MemoryVault): Promise<SnapshotReference[]> {
   return (await listCopyOrders(vault)).map(({ reference }) => reference);
 }
@@ -136,7 +136,7 @@ export async function listCopyOrders(vault: MemoryVault) {
   return found;
 }
 
-/** What the second vault says of where copies lie, by component. */
+/** The second vault's records of snapshot copies, by component. */
 export async function readCopyRecords(
   second: MemoryVault,
   slot: string,

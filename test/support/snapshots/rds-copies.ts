@@ -14,7 +14,7 @@ import {
 import type { Vault } from '../../../src/core/vault.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 
-/** An account's RDS, and how to let time go by in it. */
+/** A fake RDS with a clock that the test advances. */
 export interface RdsFixture {
   readonly client: RDSClient;
   readonly vault: Vault;
@@ -22,7 +22,7 @@ export interface RdsFixture {
   readonly pass: () => Promise<void> | void;
 }
 
-/** Of a node that is called like its database. */
+/** The order to back up a node that is named after its database. */
 const buildCaptureOrder = (source: string): CaptureOrder => ({
   network: NetworkName.parse('acme'),
   node: NodeName.parse(source),
@@ -35,10 +35,10 @@ const buildCaptureOrder = (source: string): CaptureOrder => ({
   predecessors: [{ component: 'app' as CaptureOrder['component'], end: Sha256.parse('a'.repeat(64)) }],
 });
 
-/** The set that the copies are said to be of. */
+/** The backup that the restored databases claim to come from. */
 export const MANIFEST = { manifest: 'b'.repeat(64) };
 
-/** A snapshot of the source, captured as a run does, as a restore's target under the name `beside`. */
+/** Takes a snapshot as a backup does, and returns it as a restore target named `beside`. */
 export async function captureRestoreTarget(source: RdsSource, beside: string, place: RdsFixture): Promise<RdsTarget> {
   const { client: rds, vault, now, pass } = place;
   const reach = { rds, vault, clock: { now } };
@@ -51,7 +51,7 @@ export async function captureRestoreTarget(source: RdsSource, beside: string, pl
   return { kind: 'rds', snapshot: await readSnapshotReference(vault, artifact), beside };
 }
 
-/** All that a restore does until there is nothing left to do, or a person must look. */
+/** Runs a restore's steps until it is done, or needs an operator. */
 export async function runRestoreSteps(target: RdsTarget, { client, pass }: Omit<RdsFixture, 'vault' | 'now'>) {
   const copies = createSnapshotRestorer(client);
   const tags = buildRestoreTags(MANIFEST, target);

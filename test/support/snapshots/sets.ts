@@ -49,7 +49,7 @@ export function buildToySnapshotReference(
   });
 }
 
-/** Captures whose artifacts are references to snapshots, without an RDS that holds them. */
+/** Captures that store snapshot references, without creating the snapshots in RDS. */
 export function createSnapshotCaptures(
   vault: Vault,
   kinds: Readonly<Record<string, SnapshotReference['kind']>>,
