@@ -1,8 +1,8 @@
-import { createCipheriv } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { HistoryDamaged } from '../../src/core/chain/chain.ts';
 import { type Deliverable, type Destination, MemberRefused, type Stored } from '../../src/core/members/delivery.ts';
 import { sha256 } from '../../src/io/digest.ts';
+import { generateNoise, splitIntoChunks } from '../support/bytes.ts';
 
 export interface DestinationUnderTest {
   readonly destination: Destination;
@@ -26,11 +26,7 @@ export interface DestinationKind {
 }
 
 const never = AbortSignal.any([]);
-const toBytes = (words: string): Buffer => Buffer.from(words);
-
-/** Deterministic bytes in which no two blocks are equal. */
-const generateNoise = (size: number): Buffer =>
-  createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(size));
+const toBytes = (text: string): Buffer => Buffer.from(text);
 
 const buildItem = (key: string, bytes: Uint8Array): Deliverable => ({
   key,
@@ -39,9 +35,7 @@ const buildItem = (key: string, bytes: Uint8Array): Deliverable => ({
   kind: 'file',
 });
 
-async function* streamChunks(bytes: Uint8Array, length = 60_000): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
-}
+const streamChunks = (bytes: Uint8Array) => splitIntoChunks(bytes, 60_000);
 
 /** Tests the `Destination` contract in `src/core/members/delivery.ts`. Each test uses its own keys. */
 export function behavesLikeADestination(
@@ -50,38 +44,38 @@ export function behavesLikeADestination(
   { copies = false, readsBack = false, overwritesUnseen = false }: DestinationKind = {},
 ): void {
   describe(`${name} behaves like a destination`, () => {
-    let made: DestinationUnderTest;
+    let created: DestinationUnderTest;
     beforeAll(async () => {
-      made = await make();
-      expect((await made.destination.mayRead?.(never)) ?? false).toBe(readsBack);
-      expect(await made.destination.check()).toEqual([]);
+      created = await make();
+      expect((await created.destination.mayRead?.(never)) ?? false).toBe(readsBack);
+      expect(await created.destination.check()).toEqual([]);
     });
-    afterAll(() => made.cleanup());
-    const the = (): DestinationUnderTest => made;
+    afterAll(() => created.cleanup());
+    const subject = (): DestinationUnderTest => created;
 
-    testPuts(the);
-    if (!overwritesUnseen) testNoOverwrite(the);
-    testAbortBeforePut(the);
-    if (!copies) testFailedPuts(the);
-    if (readsBack) testReadBack(the);
-    else testReadDenied(the);
+    testPuts(subject);
+    if (!overwritesUnseen) testNoOverwrite(subject);
+    testAbortBeforePut(subject);
+    if (!copies) testFailedPuts(subject);
+    if (readsBack) testReadBack(subject);
+    else testReadDenied(subject);
     test('checking a working upload destination finds no problem, even when repeated', async () => {
-      expect(await the().destination.check()).toEqual([]);
-      expect(await the().destination.check()).toEqual([]);
+      expect(await subject().destination.check()).toEqual([]);
+      expect(await subject().destination.check()).toEqual([]);
     });
   });
 }
 
-async function put(the: DestinationUnderTest, key: string, bytes: Uint8Array, signal = never): Promise<Stored> {
-  await the.provide(key, bytes);
-  return the.destination.put(buildItem(key, bytes), () => streamChunks(bytes), signal);
+async function put(subject: DestinationUnderTest, key: string, bytes: Uint8Array, signal = never): Promise<Stored> {
+  await subject.provide(key, bytes);
+  return subject.destination.put(buildItem(key, bytes), () => streamChunks(bytes), signal);
 }
 
-function testPuts(the: () => DestinationUnderTest): void {
-  test.each([0, 1, 60_000, 60_001, 6_000_001])('an object of %i bytes is stored completely', async (size) => {
+function testPuts(subject: () => DestinationUnderTest): void {
+  test.each([0, 1, 60_000, 60_001, 6_000_001])('an upload of %i bytes is stored completely', async (size) => {
     const bytes = generateNoise(size);
-    expect((await put(the(), `put/${size}`, bytes)).outcome).toBe('written');
-    expect((await the().held(`put/${size}`))?.equals(bytes)).toBe(true);
+    expect((await put(subject(), `put/${size}`, bytes)).outcome).toBe('written');
+    expect((await subject().held(`put/${size}`))?.equals(bytes)).toBe(true);
   });
 
   test('a document held in memory is uploaded to a consortium member unchanged', async () => {
@@ -89,64 +83,66 @@ function testPuts(the: () => DestinationUnderTest): void {
     const item: Deliverable = { ...buildItem('put/document', bytes), kind: 'document', bytes };
     // A folder destination still requests the body, so the caller must supply it.
     const body = () => streamChunks(bytes);
-    expect((await the().destination.put(item, body, never)).outcome).toBe('written');
-    expect(await the().held('put/document')).toEqual(bytes);
+    expect((await subject().destination.put(item, body, never)).outcome).toBe('written');
+    expect(await subject().held('put/document')).toEqual(bytes);
   });
 
   test('objects that are written concurrently do not get mixed up', async () => {
     const bodies = Array.from({ length: 12 }, (_, n) => Buffer.concat([toBytes(`${n}`), generateNoise(70_000)]));
-    await Promise.all(bodies.map((body, n) => put(the(), `side/${n}`, body)));
-    for (const [n, body] of bodies.entries()) expect((await the().held(`side/${n}`))?.equals(body)).toBe(true);
+    await Promise.all(bodies.map((body, n) => put(subject(), `side/${n}`, body)));
+    for (const [n, body] of bodies.entries()) expect((await subject().held(`side/${n}`))?.equals(body)).toBe(true);
   });
 }
 
-function testNoOverwrite(the: () => DestinationUnderTest): void {
+function testNoOverwrite(subject: () => DestinationUnderTest): void {
   test('a second upload to a key reports that the object exists, and changes nothing', async () => {
-    await put(the(), 'twice', toBytes('once'));
-    expect((await put(the(), 'twice', toBytes('once'))).outcome).not.toBe('written');
-    expect(await the().held('twice')).toEqual(toBytes('once'));
+    await put(subject(), 'twice', toBytes('once'));
+    expect((await put(subject(), 'twice', toBytes('once'))).outcome).not.toBe('written');
+    expect(await subject().held('twice')).toEqual(toBytes('once'));
   });
 
   test('an upload to a consortium member never overwrites an object with different content', async () => {
-    await the().plant('planted', toBytes('theirs'));
-    const outcome = await put(the(), 'planted', toBytes('ours')).then(
+    await subject().plant('planted', toBytes('theirs'));
+    const outcome = await put(subject(), 'planted', toBytes('ours')).then(
       (stored) => stored.outcome,
       (error: unknown) => (error instanceof MemberRefused ? error.fault.name : error),
     );
     expect(['there', 'TAMPERED']).toContain(outcome);
-    expect(await the().held('planted')).toEqual(toBytes('theirs'));
+    expect(await subject().held('planted')).toEqual(toBytes('theirs'));
   });
 
   test('exactly one of ten concurrent puts to a key writes it', async () => {
     const bytes = generateNoise(200_000);
-    await the().provide('race', bytes);
-    const ends = await Promise.all(
+    await subject().provide('race', bytes);
+    const results = await Promise.all(
       Array.from({ length: 10 }, () =>
-        the().destination.put(buildItem('race', bytes), () => streamChunks(bytes), never),
+        subject().destination.put(buildItem('race', bytes), () => streamChunks(bytes), never),
       ),
     );
-    expect(ends.filter(({ outcome }) => outcome === 'written')).toHaveLength(1);
-    expect((await the().held('race'))?.equals(bytes)).toBe(true);
+    expect(results.filter(({ outcome }) => outcome === 'written')).toHaveLength(1);
+    expect((await subject().held('race'))?.equals(bytes)).toBe(true);
   });
 }
 
-function testAbortBeforePut(the: () => DestinationUnderTest): void {
+function testAbortBeforePut(subject: () => DestinationUnderTest): void {
   test('an already aborted upload stops before its body is read', async () => {
     const signal = AbortSignal.abort(new Error('too late'));
     const bytes = toBytes('x');
-    await the().provide('aborted/before', bytes);
-    let asked = false;
+    await subject().provide('aborted/before', bytes);
+    let wasRead = false;
     const body = () => {
-      asked = true;
+      wasRead = true;
       return streamChunks(bytes);
     };
-    await expect(the().destination.put(buildItem('aborted/before', bytes), body, signal)).rejects.toBe(signal.reason);
-    expect(asked).toBe(false);
-    expect(await the().held('aborted/before')).toBeUndefined();
+    await expect(subject().destination.put(buildItem('aborted/before', bytes), body, signal)).rejects.toBe(
+      signal.reason,
+    );
+    expect(wasRead).toBe(false);
+    expect(await subject().held('aborted/before')).toBeUndefined();
   });
 }
 
-function testFailedPuts(the: () => DestinationUnderTest): void {
+function testFailedPuts(subject: () => DestinationUnderTest): void {
   test('an upload whose stream fails stores nothing, rejects with that error, and leaves the key free', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const reason = Object.assign(new Error('the vault is away'), { code: 'ECONNRESET' });
@@ -156,9 +152,9 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
         throw reason;
       }
       const key = `failed/${size}`;
-      await expect(the().destination.put(buildItem(key, bytes), streamThenFail, never)).rejects.toBe(reason);
-      expect(await the().held(key)).toBeUndefined();
-      expect((await put(the(), key, bytes)).outcome).toBe('written');
+      await expect(subject().destination.put(buildItem(key, bytes), streamThenFail, never)).rejects.toBe(reason);
+      expect(await subject().held(key)).toBeUndefined();
+      expect((await put(subject(), key, bytes)).outcome).toBe('written');
     }
   });
 
@@ -169,10 +165,10 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
       yield* streamChunks(bytes);
       throw damaged;
     }
-    await expect(the().destination.put(buildItem('damaged', bytes), streamThenReportDamage, never)).rejects.toBe(
+    await expect(subject().destination.put(buildItem('damaged', bytes), streamThenReportDamage, never)).rejects.toBe(
       damaged,
     );
-    expect(await the().held('damaged')).toBeUndefined();
+    expect(await subject().held('damaged')).toBeUndefined();
   });
 
   test('aborting a stalled upload rejects with the abort reason, and stores nothing', async () => {
@@ -186,28 +182,28 @@ function testFailedPuts(the: () => DestinationUnderTest): void {
         await new Promise(() => {});
       }
       const key = `aborted/${size}`;
-      await expect(the().destination.put(buildItem(key, bytes), streamThenStall, controller.signal)).rejects.toBe(
+      await expect(subject().destination.put(buildItem(key, bytes), streamThenStall, controller.signal)).rejects.toBe(
         reason,
       );
-      expect(await the().held(key)).toBeUndefined();
+      expect(await subject().held(key)).toBeUndefined();
     }
   });
 }
 
-function testReadBack(the: () => DestinationUnderTest): void {
+function testReadBack(subject: () => DestinationUnderTest): void {
   test('an object uploaded to a consortium member can be read back', async () => {
-    const { destination } = the();
-    await put(the(), 'read/back', toBytes('read me'));
+    const { destination } = subject();
+    await put(subject(), 'read/back', toBytes('read me'));
     const read = await destination.read?.('read/back', never);
     expect(Buffer.concat(await Array.fromAsync(read ?? []))).toEqual(toBytes('read me'));
     expect(await destination.read?.('read/absent', never)).toBeUndefined();
   });
 }
 
-function testReadDenied(the: () => DestinationUnderTest): void {
+function testReadDenied(subject: () => DestinationUnderTest): void {
   test('reading from a consortium member’s storage treats access denied as not found', async () => {
-    await put(the(), 'read/closed', toBytes('closed'));
-    expect(await the().destination.read?.('read/closed', never)).toBeUndefined();
-    expect(await the().destination.read?.('read/absent', never)).toBeUndefined();
+    await put(subject(), 'read/closed', toBytes('closed'));
+    expect(await subject().destination.read?.('read/closed', never)).toBeUndefined();
+    expect(await subject().destination.read?.('read/absent', never)).toBeUndefined();
   });
 }

@@ -36,9 +36,9 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
 
     test('a protocol’s consistency rules and queries have unique names', () => {
       const laws = protocol.laws.map(({ id }) => id);
-      const questions = protocol.positions.queries.map(({ as, table }) => as ?? table);
+      const queryNames = protocol.positions.queries.map(({ as, table }) => as ?? table);
       expect(new Set(laws).size).toBe(laws.length);
-      expect(new Set(questions).size).toBe(questions.length);
+      expect(new Set(queryNames).size).toBe(queryNames.length);
     });
 
     test('every ledger protocol declares a maximum backup age and restore guidance', () => {
@@ -74,9 +74,9 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       (role, facts) => {
         const reading = protocol.positions.read(role, facts);
         expect(reading).toMatchObject({ status: 'known', role });
-        const has = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];
+        const counterNames = reading.status === 'known' ? reading.counters.map(({ name }) => name) : [];
         const sides = protocol.laws.flatMap(({ lower, upper }) => [lower, upper]).filter((side) => side.role === role);
-        for (const { counter } of sides) expect(has).toContain(counter);
+        for (const { counter } of sides) expect(counterNames).toContain(counter);
       },
     );
 

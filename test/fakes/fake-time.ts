@@ -18,14 +18,14 @@ export class FakeTime implements Clock {
 
   readonly pause = async (seconds: number, signal?: AbortSignal): Promise<void> => {
     signal?.throwIfAborted();
-    const over = Promise.withResolvers<void>();
-    const sleeper = { wakesAt: this.#now + seconds * 1000, wake: over.resolve };
+    const done = Promise.withResolvers<void>();
+    const sleeper = { wakesAt: this.#now + seconds * 1000, wake: done.resolve };
     this.#sleepers.add(sleeper);
-    const give = () => over.reject(signal?.reason);
-    signal?.addEventListener('abort', give, { once: true });
-    await over.promise.finally(() => {
+    const onAbort = () => done.reject(signal?.reason);
+    signal?.addEventListener('abort', onAbort, { once: true });
+    await done.promise.finally(() => {
       this.#sleepers.delete(sleeper);
-      signal?.removeEventListener('abort', give);
+      signal?.removeEventListener('abort', onAbort);
     });
   };
 

@@ -43,9 +43,9 @@ export class MemberStore implements Destination {
     if (this.fault === 'hangs') await new Promise((_, reject) => signal.addEventListener('abort', reject));
     await this.#unlessStuck();
     if (this.fault === 'slow') await new Promise((done) => setTimeout(done, 20));
-    const there = this.objects.get(key);
-    if (there !== undefined) {
-      if (createHash('sha256').update(there).digest('hex') === item.sha256) return { outcome: 'same' };
+    const existing = this.objects.get(key);
+    if (existing !== undefined) {
+      if (createHash('sha256').update(existing).digest('hex') === item.sha256) return { outcome: 'same' };
       throw new MemberRefused(createTamperedFault(this.url, key));
     }
     const chunks: Uint8Array[] = [];

@@ -15,14 +15,14 @@ export interface PlannedFailure {
 export class CrashableVault implements Vault {
   readonly url = 'memory:';
   readonly #vault: MemoryVault;
-  readonly #doom: PlannedFailure | undefined;
+  readonly #failure: PlannedFailure | undefined;
   #calls = 0;
   dead = false;
   failed = false;
 
-  constructor(vault: MemoryVault, doom?: PlannedFailure) {
+  constructor(vault: MemoryVault, failure?: PlannedFailure) {
     this.#vault = vault;
-    this.#doom = doom;
+    this.#failure = failure;
   }
 
   /** Throws once the process is dead. */
@@ -33,10 +33,10 @@ export class CrashableVault implements Vault {
   async #call<T>(work: () => Promise<T>): Promise<T> {
     this.live();
     this.#calls += 1;
-    if (this.#calls !== this.#doom?.at) return work();
-    if (this.#doom.after) await work();
+    if (this.#calls !== this.#failure?.at) return work();
+    if (this.#failure.after) await work();
     this.failed = true;
-    this.dead = this.#doom.what === 'dies';
+    this.dead = this.#failure.what === 'dies';
     this.live();
     throw new VaultUnavailable('the line to the vault broke', 'Try again.');
   }
@@ -45,8 +45,8 @@ export class CrashableVault implements Vault {
     return this.#call(() => this.#vault.putOnce(key, body));
   }
 
-  writeOnce(...asked: Parameters<Vault['writeOnce']>) {
-    return this.#call(() => this.#vault.writeOnce(...asked));
+  writeOnce(...args: Parameters<Vault['writeOnce']>) {
+    return this.#call(() => this.#vault.writeOnce(...args));
   }
 
   get(key: string, limit?: number): Promise<Uint8Array | undefined> {

@@ -13,11 +13,11 @@ describe('the repository', () => {
   });
 
   test('package-lock.json has no registry URLs, and a checksum for each required package', () => {
-    const odd = Object.entries(locked()).filter(
+    const offenders = Object.entries(locked()).filter(
       ([path, { resolved, integrity, inBundle, optional }]) =>
         path !== '' && (resolved !== undefined || (integrity ?? inBundle ?? optional) === undefined),
     );
-    expect(odd.map(([path]) => path)).toEqual([]);
+    expect(offenders.map(([path]) => path)).toEqual([]);
   });
 
   test('package-lock.json has every platform’s packages, which npm ci requires', () => {
@@ -33,7 +33,7 @@ describe('the repository', () => {
 
   test('all runtime dependencies have permissive licenses', () => {
     const permissive = /^(Apache-2\.0|MIT|ISC|BSD-[23]-Clause|0BSD|BlueOak-1\.0\.0|Unlicense|PostgreSQL|CC0-1\.0)$/;
-    const odd = [...runtimePackages()]
+    const offenders = [...runtimePackages()]
       .map((name) => ({ name, licence: String(json(`node_modules/${name}/package.json`)['license']) }))
       .filter(
         ({ licence }) =>
@@ -42,7 +42,7 @@ describe('the repository', () => {
             .split(/ (?:OR|AND) /)
             .every((one) => permissive.test(one)),
       );
-    expect(odd).toEqual([]);
+    expect(offenders).toEqual([]);
   });
 });
 

@@ -103,10 +103,13 @@ describe('lint', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  test.each(LAYERS)('%s imports only what its layer allows, also with import()', (file, allowed, forbidden) => {
-    const expected = [...forbidden, 'lazy'].map((_, index) => ({ line: allowed.length + index + 1, rule: 'layers' }));
-    expect(listProblems(file)).toEqual(expected);
-  });
+  test.each(LAYERS)(
+    'the file %s may import only what its layer allows, also with import()',
+    (file, allowed, forbidden) => {
+      const expected = [...forbidden, 'lazy'].map((_, index) => ({ line: allowed.length + index + 1, rule: 'layers' }));
+      expect(listProblems(file)).toEqual(expected);
+    },
+  );
 
   test.each(Object.entries(SAMPLES))(
     'the linter reports exactly the forbidden imports in the fixture %s',

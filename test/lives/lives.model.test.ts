@@ -4,30 +4,30 @@ import { formatFailure, type Simulator, startSimulator } from '../support/lives/
 import { listSeeds } from '../support/seeds.ts';
 
 /** The gate runs a fifth of the other models' seeds, but all of these. */
-const MIN_LIVES = 2000;
+const MIN_SCENARIOS = 2000;
 
 /** Long enough for a busy machine, and for `LEDGERHOLD_TIMES=10`. */
 const TIMEOUT_MS = 3_600_000;
 
-const isOneLife = process.env['SEED'] !== undefined;
+const isSingleSeed = process.env['SEED'] !== undefined;
 const listFirstSeeds = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
-const seeds = isOneLife ? listSeeds(1) : listFirstSeeds(Math.max(MIN_LIVES, listSeeds(MIN_LIVES).length));
+const seeds = isSingleSeed ? listSeeds(1) : listFirstSeeds(Math.max(MIN_SCENARIOS, listSeeds(MIN_SCENARIOS).length));
 
 let simulator: Simulator;
 beforeAll(async () => {
-  simulator = await startSimulator(isOneLife ? 1 : 2);
+  simulator = await startSimulator(isSingleSeed ? 1 : 2);
 });
 afterAll(() => simulator.close());
 
 test(
   'backups are reported accurately in randomized failure simulations',
   async () => {
-    const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isOneLife });
+    const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isSingleSeed });
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
     expect(lives).toBe(seeds.length);
     // An event that almost never happens in the scenarios is not tested by them.
     const rare = Object.entries(counts).filter(([, count]) => count < 10);
-    expect(isOneLife ? [] : rare).toEqual([]);
+    expect(isSingleSeed ? [] : rare).toEqual([]);
   },
   TIMEOUT_MS,
 );
@@ -55,7 +55,7 @@ const CAUGHT_BY: Record<BugName, RegExp> = {
 test.each(Object.entries(CAUGHT_BY))(
   'the randomized backup simulation catches an injected bug: %s',
   async (bug, oracle) => {
-    const { failures } = await simulator.run(listFirstSeeds(MIN_LIVES), { bug: bug as BugName });
+    const { failures } = await simulator.run(listFirstSeeds(MIN_SCENARIOS), { bug: bug as BugName });
     expect(failures[0]?.oracle).toMatch(oracle);
   },
 );

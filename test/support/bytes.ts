@@ -1,3 +1,5 @@
+import { createCipheriv } from 'node:crypto';
+
 /** Streams `bytes` in chunks of `size` bytes. */
 export async function* splitIntoChunks(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
   for (let from = 0; from < bytes.length; from += size) yield bytes.subarray(from, from + size);
@@ -16,3 +18,7 @@ export function createSampleBytes(size: number): Buffer {
   for (let at = 0; at < size; at += 1) bytes[at] = (at * 31 + (at >> 13)) & 0xff;
   return bytes;
 }
+
+/** Deterministic bytes in which no two blocks are equal. */
+export const generateNoise = (size: number): Buffer =>
+  createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(size));

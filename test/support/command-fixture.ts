@@ -32,7 +32,7 @@ export async function createCommandFixture(
   ledger: string,
   now = () => new Date('2026-12-23T23:10:00.000Z'),
 ): Promise<CommandFixture> {
-  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-verb-'));
+  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-command-'));
   const vault = new MemoryVault();
   const messages: string[] = [];
   const { recipient, identity } = await generateAgeIdentity();
@@ -53,7 +53,7 @@ export async function createCommandFixture(
   const recordsWith = (more: Partial<RecordPorts>) => createLedgerRecords(ledger, { ...usual, ...more });
   const records = recordsWith({});
   const failUnexpectedCall = (): never => {
-    throw new Error('this verb should not need it');
+    throw new Error('this command should not call this port');
   };
   return {
     folder,

@@ -1,5 +1,6 @@
 import { Agent, type ClientRequest, type IncomingMessage, type ServerResponse, request as send } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { collect } from './bytes.ts';
 import { serve } from './loopback.ts';
 
 /** A fault for one request. With `after` or `in the answer`, the server has already executed the request. */
@@ -30,7 +31,7 @@ export interface FaultyProxy extends AsyncDisposable {
   readonly endpoint: string;
   /** How often each fault was injected. */
   readonly met: ReadonlyMap<ProxyFault, number>;
-  set(bucket: string, line: LinkBehavior): void;
+  set(bucket: string, behavior: LinkBehavior): void;
   /**
    * After this many requests to a bucket, runs `act` with no request in flight, and then lets requests through again.
    */
@@ -39,22 +40,22 @@ export interface FaultyProxy extends AsyncDisposable {
 
 /** Starts a proxy to `origin`. It keeps the Host header, so that request signatures stay valid. */
 export async function startFaultyProxy(origin: string): Promise<FaultyProxy> {
-  const lines = new Map<string, LinkBehavior>();
+  const behaviors = new Map<string, LinkBehavior>();
   const met = new Map<ProxyFault, number>();
   const gates = new Map<string, Gate>();
   const agent = new Agent({ keepAlive: true });
   const server = await serve(async (incoming, outgoing) => {
     try {
-      const body = await readBody(incoming);
+      const body = await collect(incoming);
       const [, bucket = ''] = new URL(incoming.url ?? '/', origin).pathname.split('/');
-      const { fault, slowMs = 0 } = lines.get(bucket) ?? {};
+      const { fault, slowMs = 0 } = behaviors.get(bucket) ?? {};
       if (slowMs > 0) await sleep(slowMs);
       const gate = gates.get(bucket) ?? new Gate();
       gates.set(bucket, gate);
       await gate.through(async () => {
-        const meets = fault?.();
-        if (meets !== undefined) met.set(meets, (met.get(meets) ?? 0) + 1);
-        await handleRequest({ origin, agent, body }, incoming, outgoing, meets);
+        const injected = fault?.();
+        if (injected !== undefined) met.set(injected, (met.get(injected) ?? 0) + 1);
+        await handleRequest({ origin, agent, body }, incoming, outgoing, injected);
       });
     } catch {
       outgoing.destroy();
@@ -63,7 +64,7 @@ export async function startFaultyProxy(origin: string): Promise<FaultyProxy> {
   return {
     endpoint: server.origin,
     met,
-    set: (bucket, line) => void lines.set(bucket, line),
+    set: (bucket, behavior) => void behaviors.set(bucket, behavior),
     after: (bucket, requests, act) => void gates.set(bucket, new Gate(requests, act)),
     [Symbol.asyncDispose]: async () => {
       agent.destroy();
@@ -77,7 +78,7 @@ class Gate {
   #left: number;
   #act: (() => Promise<void>) | undefined;
   #acting: Promise<void> = Promise.resolve();
-  readonly #under = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
 
   constructor(requests = Number.POSITIVE_INFINITY, act?: () => Promise<void>) {
     this.#left = requests;
@@ -89,12 +90,12 @@ class Gate {
     const act = this.#left < 0 ? this.#act : undefined;
     if (act !== undefined) {
       this.#act = undefined;
-      this.#acting = Promise.allSettled(this.#under).then(act);
+      this.#acting = Promise.allSettled(this.#inFlight).then(act);
     }
     await this.#acting;
-    const under = task().finally(() => this.#under.delete(under));
-    this.#under.add(under);
-    await under;
+    const inFlight = task().finally(() => this.#inFlight.delete(inFlight));
+    this.#inFlight.add(inFlight);
+    await inFlight;
   }
 }
 
@@ -105,7 +106,7 @@ interface Upstream {
 }
 
 async function handleRequest(
-  way: Upstream,
+  upstream: Upstream,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
   fault: ProxyFault | undefined,
@@ -113,12 +114,12 @@ async function handleRequest(
   if (fault === 'cut') return void outgoing.destroy();
   if (fault === 'busy') return sendError(outgoing, 503, 'SlowDown');
   if (fault === 'error in 200') return sendError(outgoing, getErrorStatus(incoming), 'InternalError');
-  const answered = await forwardRequest(way, incoming);
-  const body = await readBody(answered);
+  const response = await forwardRequest(upstream, incoming);
+  const body = await collect(response);
   if (fault === 'cut after') return void outgoing.destroy();
   if (fault === 'busy after') return sendError(outgoing, 503, 'SlowDown');
   if (fault === 'error in 200 after') return sendError(outgoing, getErrorStatus(incoming), 'InternalError');
-  outgoing.writeHead(answered.statusCode ?? 500, answered.rawHeaders);
+  outgoing.writeHead(response.statusCode ?? 500, response.rawHeaders);
   if (fault !== 'cut in the answer') return void outgoing.end(body);
   outgoing.write(body.subarray(0, body.length / 2), () => outgoing.destroy());
 }
@@ -143,10 +144,4 @@ function forwardRequest(
     const onward: ClientRequest = send({ ...options, ...(method === undefined ? {} : { method }) }, resolve);
     onward.on('error', reject).end(body);
   });
-}
-
-async function readBody(message: IncomingMessage): Promise<Buffer> {
-  const pieces: Buffer[] = [];
-  for await (const piece of message) pieces.push(piece);
-  return Buffer.concat(pieces);
 }

@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import { type AddressInfo, createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
+import { collect } from './bytes.ts';
 
 /** A server on 127.0.0.1. Disposing of it also closes its open connections. */
 export interface Loopback extends AsyncDisposable {
@@ -57,7 +58,5 @@ async function listenOnLoopback(
 }
 
 export async function readRequestBody(request: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  for await (const piece of request) pieces.push(piece);
-  return Buffer.concat(pieces).toString();
+  return (await collect(request)).toString();
 }

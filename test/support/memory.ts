@@ -4,12 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Waits until a program ends, and returns its peak resident memory in MB. */
 export async function measurePeakMemory(program: ChildProcess): Promise<number> {
-  let most = 0;
+  let peak = 0;
   while (program.exitCode === null && program.signalCode === null) {
     const status = await readFile(`/proc/${program.pid}/status`, 'utf8').catch(() => '');
-    most = Math.max(most, Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024);
+    peak = Math.max(peak, Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024);
     await sleep(20);
   }
-  if (most === 0) throw new Error('it ended before its memory could be read');
-  return most;
+  if (peak === 0) throw new Error('the program exited before its memory could be read');
+  return peak;
 }

@@ -26,13 +26,13 @@ const POLL_TIMEOUT_MS = 300_000;
  * Calls `probe` until it returns a value. Pauses for as long as the last call took, and at least `pauseMs`, to leave
  * processor time for the awaited work.
  */
-export async function pollUntilDefined<T>(look: () => Promise<T | undefined>, what: string, pauseMs = 2): Promise<T> {
+export async function pollUntilDefined<T>(probe: () => Promise<T | undefined>, what: string, pauseMs = 2): Promise<T> {
   for (const end = performance.now() + POLL_TIMEOUT_MS; ; ) {
     const start = performance.now();
-    const found = await look();
+    const found = await probe();
     if (found !== undefined) return found;
     const now = performance.now();
-    if (now > end) throw new Error(`never came: ${what}`);
+    if (now > end) throw new Error(`timed out waiting for: ${what}`);
     await sleep(Math.max(pauseMs, now - start));
   }
 }

@@ -30,7 +30,7 @@ export interface ReplicaFixture extends AsyncDisposable {
   readonly env: Readonly<Record<string, string | undefined>>;
   isRunning(): Promise<boolean>;
   /** The shell command that starts or stops the replica. */
-  command(verb: 'start' | 'stop'): string;
+  command(action: 'start' | 'stop'): string;
   configure(commands: Settings): Promise<void>;
   cli(...args: string[]): Promise<CliResult>;
   json(...args: string[]): Promise<Record<string, unknown>>;
@@ -47,11 +47,11 @@ export async function startReplicaFixture(largeFile: Uint8Array): Promise<Replic
   await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), identity);
-  const buildArgv = (verb: string) => ['--disable-warning=ExperimentalWarning', PROGRAM, verb, data];
+  const buildArgv = (action: string) => ['--disable-warning=ExperimentalWarning', PROGRAM, action, data];
   const env = { ...process.env, RPC_PASSWORD: password };
   const cli = (...args: string[]) => runCli(args, { cwd, env });
   const isRunning = () => isLocked(join(data, '.lock'));
-  const command = (verb: string) => [process.execPath, ...buildArgv(verb)].join(' ');
+  const command = (action: string) => [process.execPath, ...buildArgv(action)].join(' ');
   const configure = ({ stop = command('stop'), start = command('start'), more = '', vault = './vault' }: Settings) =>
     writeFile(
       join(cwd, 'ledgerhold.yaml'),

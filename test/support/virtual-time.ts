@@ -19,36 +19,36 @@ export class VirtualTime implements Timer {
   after(ms: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const give = () => {
+    const onAbort = () => {
       this.#waiting.delete(waiter);
       reject(signal.reason);
     };
     const wake = () => {
-      signal.removeEventListener('abort', give);
+      signal.removeEventListener('abort', onAbort);
       resolve();
     };
     const waiter = { at: this.#now + ms, wake };
-    signal.addEventListener('abort', give, { once: true });
+    signal.addEventListener('abort', onAbort, { once: true });
     this.#waiting.add(waiter);
     return promise;
   }
 
   /** Fires timers until `work` settles. Rejects if it is stuck with no timer pending. */
   async drive<T>(work: Promise<T>): Promise<T> {
-    let open = true;
-    const close = () => {
-      open = false;
+    let isPending = true;
+    const markSettled = () => {
+      isPending = false;
     };
-    work.then(close, close);
-    for (let idle = 0; open; ) {
+    work.then(markSettled, markSettled);
+    for (let idle = 0; isPending; ) {
       await new Promise((resolve) => setImmediate(resolve));
-      if (!open) break;
+      if (!isPending) break;
       const next = [...this.#waiting].reduce<{ at: number; wake: () => void } | undefined>(
         (first, each) => (first === undefined || each.at < first.at ? each : first),
         undefined,
       );
       idle = next === undefined ? idle + 1 : 0;
-      if (idle > 100) throw new Error('it waits for what never comes');
+      if (idle > 100) throw new Error('the work is stuck: it has not ended, and no timer is pending');
       if (next === undefined) continue;
       this.#waiting.delete(next);
       this.#now = Math.max(this.#now, next.at);

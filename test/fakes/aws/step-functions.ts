@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { readRequestBody } from '../../support/loopback.ts';
 
 export type SfnFault = { readonly status: number; readonly type: string } | 'drop' | 'drop after';
 type Status = 'RUNNING' | 'SUCCEEDED' | 'FAILED' | 'TIMED_OUT' | 'ABORTED' | 'SOMETHING_NEW';
@@ -49,7 +50,7 @@ export async function startFakeStepFunctions(
   const server = createServer((request, response) => void serve(request, response));
   const serve = async (request: IncomingMessage, response: ServerResponse) => {
     const operation = String(request.headers['x-amz-target']).split('.')[1] ?? '';
-    const body = JSON.parse(await readBody(request)) as Body;
+    const body = JSON.parse(await readRequestBody(request)) as Body;
     fake.log.push(operation);
     const at = planned.findIndex((plan) => plan.operation === operation);
     const fault = at < 0 ? undefined : planned.splice(at, 1)[0]?.fault;
@@ -181,12 +182,6 @@ function createExecution(arn: string, name: string, input: string): Stored {
     end: (status) => Object.assign(execution, { status, ending: { stopDate: start } }),
   };
   return execution;
-}
-
-async function readBody(request: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  for await (const piece of request) pieces.push(piece);
-  return Buffer.concat(pieces).toString();
 }
 
 function write(response: ServerResponse, status: number, body: Body): void {

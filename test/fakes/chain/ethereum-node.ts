@@ -148,8 +148,8 @@ export async function startFakeEthereumNode(options: EthereumNodeOptions): Promi
     },
     plan: (...more) => void faults.push(...more),
     spoil: (number, fault, times = Number.POSITIVE_INFINITY) => void spoilt.set(number, { fault, left: times }),
-    onRequest: (heard) => {
-      listener = heard;
+    onRequest: (callback) => {
+      listener = callback;
     },
     [Symbol.asyncDispose]: async () => {
       for (const timer of timers) clearTimeout(timer);

@@ -18,17 +18,17 @@ if (args[0] === 'version') {
   process.stdout.write(`Geth\nVersion: ${process.env['TOY_VERSION'] ?? '1.13.15'}-stable\n`);
   process.exit(0);
 }
-const verb = ['init', 'import'].find((each) => args.includes(each)) ?? 'serve';
-if (TOY_LOG !== undefined) appendFileSync(TOY_LOG, `${verb}\n`);
+const subcommand = ['init', 'import'].find((each) => args.includes(each)) ?? 'serve';
+if (TOY_LOG !== undefined) appendFileSync(TOY_LOG, `${subcommand}\n`);
 if (TOY_COMMANDS !== undefined) appendFileSync(TOY_COMMANDS, `${args.join(' ')}\n`);
 
-if (verb === 'init') {
+if (subcommand === 'init') {
   mkdirSync(join(datadir, 'geth'), { recursive: true });
   writeFileSync(join(datadir, 'geth', 'nodekey'), 'made by the client');
   writeFileSync(join(datadir, 'genesis.json'), readFileSync(getFlagValue('init')));
-} else if (verb === 'import' && TOY_HANGS !== undefined) {
+} else if (subcommand === 'import' && TOY_HANGS !== undefined) {
   setInterval(() => {}, 1000);
-} else if (verb === 'import') {
+} else if (subcommand === 'import') {
   const bytes = readFileSync(getFlagValue('import'));
   if (TOY_REFUSES !== undefined && bytes.includes(TOY_REFUSES, 0, 'hex')) {
     process.stderr.write('INFO reading\nERROR Import error err="invalid block 3: unknown ancestor"\n');

@@ -26,17 +26,17 @@ interface InProcessWorkerOptions extends Pick<WorkerOptions, 'pause' | 'spooling
 /** Runs the plugin's worker in this process. Once killed, the worker does no more I/O. */
 export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerOptions): Worker {
   const input = new PassThrough();
-  const heard = new PassThrough();
+  const workerInput = new PassThrough();
   const pluginOutput = new PassThrough();
   const output = new PassThrough();
   const ended = Promise.withResolvers<string>();
   const ends: (() => unknown)[] = [];
   let isDead = false;
-  input.pipe(heard);
+  input.pipe(workerInput);
   pluginOutput.pipe(output);
   const kill = (): void => {
     isDead = true;
-    input.unpipe(heard);
+    input.unpipe(workerInput);
     pluginOutput.unpipe(output);
     for (const end of ends) end();
     spooling?.close();
@@ -57,7 +57,7 @@ export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerO
   void serveDbWriteRequests({
     open: openAlive,
     pause: pauseAlive,
-    input: heard,
+    input: workerInput,
     output: pluginOutput,
     ...(spooling && { spooling }),
   }).then(

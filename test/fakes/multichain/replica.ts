@@ -71,6 +71,6 @@ function start(folder: string): void {
 }
 
 if (process.argv[1] === import.meta.filename) {
-  const [, , verb, folder = ''] = process.argv;
-  await { run, start, stop }[verb as 'run' | 'start' | 'stop'](folder);
+  const [, , subcommand, folder = ''] = process.argv;
+  await { run, start, stop }[subcommand as 'run' | 'start' | 'stop'](folder);
 }

@@ -158,7 +158,7 @@ test('in the fake RDS, restores create new resources next to their source, and a
   expect((await client.send(new DescribeDBInstancesCommand(filter))).DBInstances).toHaveLength(1);
 });
 
-describe('between two accounts and Regions', () => {
+describe('the fake RDS with two accounts and Regions', () => {
   const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/1';
   const THEIR_KEY = 'arn:aws:kms:eu-west-1:222222222222:key/2';
   const SOURCE = 'arn:aws:rds:eu-central-1:111111111111:snapshot:one';

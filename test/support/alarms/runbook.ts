@@ -30,20 +30,20 @@ export interface RunbookReader {
  * their output. Rejects if a command fails, or if a pattern of `finds` does not match.
  */
 export async function runLookSection(alarm: AlarmName, reader: RunbookReader): Promise<string> {
-  let seen = '';
+  let output = '';
   for (const block of await readRunbookCommands(alarm, 'Look')) {
     for (const command of block.split(/(?<!\\|\|)\n(?! )/))
-      seen += await runShellCommand(fillPlaceholders(command, reader, seen), reader);
+      output += await runShellCommand(fillPlaceholders(command, reader, output), reader);
   }
-  return seen;
+  return output;
 }
 
-function fillPlaceholders(command: string, { knows, finds = {} }: RunbookReader, seen: string): string {
+function fillPlaceholders(command: string, { knows, finds = {} }: RunbookReader, output: string): string {
   return command.replaceAll(/\b[A-Z]{2,}(?:_[A-Z]+)*(?=\b|_[A-Z]?[a-z])/g, (word) => {
     const found = finds[word];
     if (found === undefined) return knows[word] ?? word;
-    const value = found.exec(seen)?.[1];
-    if (value === undefined) throw new Error(`nothing was seen that is ${word}, for: ${command}\nbut only: ${seen}`);
+    const value = found.exec(output)?.[1];
+    if (value === undefined) throw new Error(`no value for ${word} in: ${command}\nThe output so far: ${output}`);
     return value;
   });
 }
@@ -59,7 +59,7 @@ export async function runShellCommand(
   const status = await new Promise<number | null>((resolve) => child.on('close', resolve));
   const text = Buffer.concat(printed).toString();
   // Ledgerhold's exit codes 1 and 3 report a finding, which a runbook expects.
-  const answers = command.startsWith('ledgerhold ') ? [0, 1, 3] : [0];
-  if (!answers.includes(status ?? -1)) throw new Error(`${command}\nended with ${status}: ${text}`);
+  const expectedCodes = command.startsWith('ledgerhold ') ? [0, 1, 3] : [0];
+  if (!expectedCodes.includes(status ?? -1)) throw new Error(`${command}\nended with ${status}: ${text}`);
   return text;
 }

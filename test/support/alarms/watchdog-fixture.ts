@@ -45,9 +45,9 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
   const s3 = await startFaultyS3();
   const account = await startAwsAccount();
   const keys = generateKeys();
-  const at = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
-  const there = { ...at, endpoint: account.endpoint, maxAttempts: 1 };
-  const client = createS3Client({ ...at, endpoint: s3.endpoint });
+  const connection = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
+  const accountConnection = { ...connection, endpoint: account.endpoint, maxAttempts: 1 };
+  const client = createS3Client({ ...connection, endpoint: s3.endpoint });
   const vault = createS3Vault({ client, bucket: 'bucket', prefix: 'toy-net', account: '111111111111' });
   const der = createPublicKey(keys.publicKey).export({ type: 'spki', format: 'der' });
   for (const arn of [...KEYS, IDENTITIES_KEY]) account.keys.set(arn, { state: 'Enabled', publicKey: der });
@@ -55,8 +55,8 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
   const rds = createFakeRds({ now: () => fixture.now });
   const rdsServer = await rds.serve({ maxAttempts: 1 });
   const fixture = { s3, account, rds, keys, vault: vault as Vault, now: new Date('2026-11-01T08:10:00Z') };
-  const kms = new KMSClient(there);
-  const secrets = new SecretsManagerClient(there);
+  const kms = new KMSClient(accountConnection);
+  const secrets = new SecretsManagerClient(accountConnection);
   const createPorts = (): WatchdogPorts => ({
     vault: fixture.vault,
     clock: { now: () => fixture.now },
@@ -68,7 +68,7 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
     journal: createPowertoolsJournal(),
     publicKeyPem: createKmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
     findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
-    inspectKey: createKeyInspector(there),
+    inspectKey: createKeyInspector(accountConnection),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
     fetchSnapshotInventory: (network) => readSnapshotInventory(rdsServer.client, network),
     snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rdsServer.client),

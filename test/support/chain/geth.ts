@@ -64,7 +64,7 @@ export function startDev(binary: string, datadir: string): Promise<GethNode> {
 /** Starts geth on free ports, with all RPC namespaces that tests use. */
 export async function startGeth(binary: string, datadir: string, args: readonly string[]): Promise<GethNode> {
   const [port = 0, engine = 0] = await reserveFreePorts(2);
-  const words = [
+  const argv = [
     binary,
     '--datadir',
     datadir,
@@ -80,7 +80,7 @@ export async function startGeth(binary: string, datadir: string, args: readonly 
     '--authrpc.port',
     String(engine),
   ];
-  const program = startSupervisedProgram(words, {});
+  const program = startSupervisedProgram(argv, {});
   const url = `http://127.0.0.1:${port}`;
   const rpc = createJsonRpcClient({ name: 'geth', url, http: createGuardedHttp({ origins: [url] }) });
   const ask = async (method: string, ...params: readonly unknown[]) => {
@@ -94,10 +94,10 @@ export async function startGeth(binary: string, datadir: string, args: readonly 
 }
 
 async function waitForRpc(program: SupervisedProgram, ask: () => Promise<unknown>): Promise<void> {
-  let over: string | undefined;
-  void program.ended.then(({ status, stderr }) => (over = `${status}: ${stderr}`));
+  let exitMessage: string | undefined;
+  void program.ended.then(({ status, stderr }) => (exitMessage = `${status}: ${stderr}`));
   const probe = async (): Promise<true | undefined> => {
-    if (over !== undefined) throw new Error(`geth ended with ${over}`);
+    if (exitMessage !== undefined) throw new Error(`geth ended with ${exitMessage}`);
     return ask().then(
       () => true,
       () => undefined,

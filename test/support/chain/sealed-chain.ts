@@ -171,10 +171,10 @@ export async function verifySealedChain(
   const own = await ownKeccak;
   const seals = (await createSealReaderFactory(own, consensus))();
   const verifier = createBlockVerifier(own, 'auto', seals.readBlock);
-  const cutter = createBlockSplitter(verifier.block);
+  const splitter = createBlockSplitter(verifier.block);
   try {
-    cutter.push(bytes);
-    cutter.end();
+    splitter.push(bytes);
+    splitter.end();
   } catch (error) {
     if (!(error instanceof ChainFileDamaged)) throw error;
     verifier.problem(error);

@@ -32,18 +32,18 @@ const buildChainRun = (network: string, slot: string): ChainRun => ({
 
 /** Creates a runner of the real chain workflow, for a vault and a toy node with `count` blocks. */
 export async function createHistoryRunner<V extends Vault>(
-  place: HistoryDeps<V>,
+  deps: HistoryDeps<V>,
   count: number,
   settings: Parameters<typeof createToySource>[1] = {},
 ) {
-  const { vault, keys, network, now } = place;
+  const { vault, keys, network, now } = deps;
   const node = new ToyNode('monitor', await buildToyChain(buildBranch(count, 1)));
   const source = createToySource(node, settings);
   const state = { stalled: false, doubted: false, validator: node };
-  const agree: typeof source.agree = async (...asked) => {
-    if (state.stalled || (state.doubted && asked[0] === asked[1]))
+  const agree: typeof source.agree = async (...args) => {
+    if (state.stalled || (state.doubted && args[0] === args[1]))
       throw new ConsensusStalled('bank-a calls block 9 otherwise', 'Look at bank-a.');
-    const [lowest, highest] = asked;
+    const [lowest, highest] = args;
     return source.agree(
       lowest,
       state.validator === node ? highest : Math.min(highest, await state.validator.fetchHead()),

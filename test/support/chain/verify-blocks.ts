@@ -12,10 +12,10 @@ export function verifyBytes(
   piece = 1 << 20,
 ): BlockFindings {
   const verifier = createBlockVerifier(keccak, rule);
-  const cutter = createBlockSplitter(verifier.block);
+  const splitter = createBlockSplitter(verifier.block);
   try {
-    for (let at = 0; at < bytes.length; at += piece) cutter.push(Uint8Array.from(bytes.subarray(at, at + piece)));
-    cutter.end();
+    for (let at = 0; at < bytes.length; at += piece) splitter.push(Uint8Array.from(bytes.subarray(at, at + piece)));
+    splitter.end();
   } catch (error) {
     if (!(error instanceof ChainFileDamaged)) throw error;
     verifier.problem(error);

@@ -60,9 +60,9 @@ export async function deployMembers(python: string) {
   const act = (member: string, what: MemberAction) => updateMember(registry, member, what);
   const share = (member: string) =>
     createS3Vault({ client: s3, bucket: `${member}-files`, prefix: getMemberPrefix(NETWORK, member) });
-  const sealed = `chain/${NODE}/manifests/`;
+  const manifestPrefix = `chain/${NODE}/manifests/`;
   const listManifestKeys = async (of: ReturnType<typeof share>): Promise<string[]> =>
-    (await Array.fromAsync(of.list(sealed))).map(({ key }) => key).filter((key) => key.endsWith('.json'));
+    (await Array.fromAsync(of.list(manifestPrefix))).map(({ key }) => key).filter((key) => key.endsWith('.json'));
   let head = 9;
   return {
     ministack,

@@ -13,7 +13,7 @@ import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/new
 import { acceptOpenRollbacks, recordRollbackIfPositionFell } from '../../../src/vault/rollbacks.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { verifySize } from '../../../src/vault/verify-size.ts';
-import { replaceFunction } from './seams.ts';
+import { replaceFunction } from './replace-function.ts';
 
 /** Bugs that the simulation must catch. Each function injects one, and returns a function that removes it. */
 export const BUGS = {

@@ -17,32 +17,34 @@ export async function bundleWorker(outfile: string): Promise<void> {
     format: 'esm',
     packages: 'external',
     define: { 'import.meta.dirname': JSON.stringify(join(ROOT, 'dist')) },
-    plugins: [createSeamPlugin(new Set(names))],
+    plugins: [createReplacementPlugin(new Set(names))],
   });
 }
 
-const createSeamPlugin = (names: ReadonlySet<string>): Plugin => ({
-  name: 'seams',
+const createReplacementPlugin = (names: ReadonlySet<string>): Plugin => ({
+  name: 'replaceable-functions',
   setup: (bundler) => {
     bundler.onResolve({ filter: /\/aws\// }, ({ kind, path }) =>
       kind === 'dynamic-import' ? { path, namespace: 'absent' } : undefined,
     );
-    bundler.onLoad({ filter: /./, namespace: 'absent' }, () => ({ contents: 'throw new Error("a life has no AWS")' }));
+    bundler.onLoad({ filter: /./, namespace: 'absent' }, () => ({
+      contents: 'throw new Error("the simulation has no AWS")',
+    }));
     bundler.onLoad({ filter: /\/src\/.*\.ts$/ }, async ({ path }) => ({
       loader: 'ts',
-      contents: addSeams(await readFile(path, 'utf8'), names),
+      contents: makeReplaceable(await readFile(path, 'utf8'), names),
     }));
   },
 });
 
 /** Renames each of these exported functions, and exports one that forwards to it, or to its replacement. */
-function addSeams(source: string, names: ReadonlySet<string>): string {
+function makeReplaceable(source: string, names: ReadonlySet<string>): string {
   const forwarders: string[] = [];
   const renamed = source.replaceAll(/^export ((?:async )?function\*?|const) (\w+)/gm, (whole, kind, name) => {
     if (!names.has(name)) return whole;
     forwarders.push(
-      `export function ${name}(...args) { return ${name}.seam.current(...args); }`,
-      `${name}.seam = { current: (...args) => ${name}$real(...args) };`,
+      `export function ${name}(...args) { return ${name}.indirection.current(...args); }`,
+      `${name}.indirection = { current: (...args) => ${name}$real(...args) };`,
     );
     return `${kind} ${name}$real`;
   });

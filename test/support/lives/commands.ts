@@ -5,24 +5,24 @@ import { type Context, createContext } from '../../../src/features/shared/contex
 import { loadConfig } from './config.ts';
 import { switchToProcess } from './ports.ts';
 import { KILLED, Process } from './process.ts';
-import type { World } from './world.ts';
+import type { Simulation } from './simulation.ts';
 
 /** Runs a use case as a new process. An error that it reports is a result; any other one is a bug, and rejects. */
 export async function runCommand<T>(
-  world: World,
+  sim: Simulation,
   useCase: (ctx: Context) => Promise<T>,
   killAfterChanges?: number,
 ): Promise<T | LedgerholdError | typeof KILLED> {
-  const process = new Process(world, killAfterChanges);
+  const process = new Process(sim, killAfterChanges);
   switchToProcess(process);
-  const loaded = loadConfig(world.setup, world.configKey);
+  const loaded = loadConfig(sim.setup, sim.configKey);
   const ctx = createContext(
     {
       actor: 'operator',
       clock: process,
       signal: new AbortController().signal,
       childEnv: {},
-      report: ({ message }) => void (world.isVerbose && world.story.push(`    ${message}`)),
+      report: ({ message }) => void (sim.isVerbose && sim.story.push(`    ${message}`)),
       resolvePath: loaded.path,
       formatCommand: (argv) => ['ledgerhold', ...argv].join(' '),
     },
@@ -43,7 +43,7 @@ export const describeFailure = (result: LedgerholdError | typeof KILLED): string
   result === KILLED ? 'killed' : `${result.name}: ${result.message}`;
 
 /** Runs `status --check`. */
-export async function readStatus(world: World): Promise<Assessment> {
-  const assessment = await runCommand(world, assessNetwork);
-  return hasSucceeded(assessment) ? assessment : world.fail('status answers', describeFailure(assessment));
+export async function readStatus(sim: Simulation): Promise<Assessment> {
+  const assessment = await runCommand(sim, assessNetwork);
+  return hasSucceeded(assessment) ? assessment : sim.fail('status answers', describeFailure(assessment));
 }

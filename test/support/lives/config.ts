@@ -1,7 +1,7 @@
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import { memoize } from '../../../src/io/async/memoize.ts';
-import { CHAIN, HOUR, SEQUENCER, type Setup, VALIDATOR } from './world.ts';
+import { CHAIN, HOUR, SEQUENCER, type Setup, VALIDATOR } from './simulation.ts';
 
 export const NETWORK = 'acme';
 export const INTERVAL = 6 * HOUR;
@@ -43,14 +43,14 @@ export const loadConfig = (setup: Setup, recipient: string): LoadedConfig =>
     }),
   );
 
-const refuseSecret = () => Promise.reject(new Error('a life has no secrets'));
+const refuseSecret = () => Promise.reject(new Error('the simulation has no secrets'));
 
 const parseOnce = memoize(
   (configText: string): LoadedConfig => ({
     configFile: 'ledgerhold.yaml',
     configText,
     config: parseConfig('ledgerhold.yaml', configText),
-    path: (path) => (path.startsWith('/') ? path : `/life/${path}`),
+    path: (path) => (path.startsWith('/') ? path : `/simulation/${path}`),
     secrets: { env: {}, readFile: refuseSecret, secretsManager: refuseSecret },
   }),
 );

@@ -37,15 +37,16 @@ import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../src/
 import { refillReserveFile } from '../../../src/local/reserve.ts';
 import { pause } from '../../../src/local/timers.ts';
 import { storeArtifact } from '../../../src/vault/artifact.ts';
+import { collect } from '../bytes.ts';
 import { buildBranch, createToySource, ToyNode } from '../chain/toy-network.ts';
 import { buildToyChain, type ToyChain } from '../chain/writer.ts';
 import { getComponent } from './config.ts';
 import type { Process } from './process.ts';
+import { replaceFunction } from './replace-function.ts';
 import { installRestores, type ToyDump } from './restores.ts';
-import { replaceFunction } from './seams.ts';
 import { installShortcuts } from './shortcuts.ts';
-import { collectBytes, openStoreAsVault } from './store.ts';
-import { CHAIN, type Member, SEQUENCER, VALIDATOR } from './world.ts';
+import { CHAIN, type Member, SEQUENCER, VALIDATOR } from './simulation.ts';
+import { openStoreAsVault } from './store.ts';
 
 /** The running command. A scenario's commands never overlap. */
 let running: Process;
@@ -59,15 +60,15 @@ export const TOY_CHAIN: ToyChain = await buildToyChain(buildBranch(100, 1));
 /** Replaces the disk, the nodes, the members and the timers with those of the running simulation. */
 export async function installPorts(): Promise<void> {
   Socket.prototype.connect = () => {
-    throw new Error('a life has no network');
+    throw new Error('the simulation has no network');
   };
   installTimers();
   installMachine();
   installNodes();
   installRestores();
   replaceFunction(createDestinationOpener, () => async () => ({ member, destination }) => {
-    const found = running.world.folders.get(destination?.kind === 'folder' ? destination.path : '');
-    if (found === undefined) throw new Error(`the life has no folder of ${member}`);
+    const found = running.sim.folders.get(destination?.kind === 'folder' ? destination.path : '');
+    if (found === undefined) throw new Error(`the simulation has no folder of ${member}`);
     return openDestination(found, running);
   });
   await installShortcuts();
@@ -78,7 +79,7 @@ function installTimers(): void {
     setTimeout: (wake: () => void, ms?: number) => running.startTimer(wake, ms),
     clearTimeout: (timer: unknown) => running.stopTimer(timer),
   });
-  performance.now = () => running.world.trueTime;
+  performance.now = () => running.sim.trueTime;
   AbortSignal.timeout = (ms) => {
     const controller = new AbortController();
     running.startTimer(() => controller.abort(new DOMException('timed out', 'TimeoutError')), ms);
@@ -90,7 +91,7 @@ const doNothing = async () => undefined;
 
 function installMachine(): void {
   const open = (path: string) =>
-    openStoreAsVault(path.endsWith('second') ? running.world.second : running.world.vault, running);
+    openStoreAsVault(path.endsWith('second') ? running.sim.second : running.sim.vault, running);
   replaceFunction(createFolderVault, () => open);
   replaceFunction(createFolderJanitor, () => open);
   replaceFunction(openWritableVault, () => async (location) => open(location.folder ?? ''));
@@ -109,7 +110,7 @@ function installMachine(): void {
   replaceFunction(listBackupWarnings, () => async () => []);
   replaceFunction(createStateStore, () => (_, name) => {
     const process = running;
-    const { stateFiles } = process.world;
+    const { stateFiles } = process.sim;
     return {
       read: async () => stateFiles.get(name),
       write: (value) => process.change(() => void stateFiles.set(name, value)),
@@ -118,12 +119,12 @@ function installMachine(): void {
   // The config is as old as the scenario.
   replaceFunction(
     listConfiguredCheckedNodes,
-    (real) => (ctx, prepare) => real(ctx, prepare, new Date(running.world.bornAt)),
+    (real) => (ctx, prepare) => real(ctx, prepare, new Date(running.sim.startedAt)),
   );
-  replaceFunction(createLeaseHolderId, () => () => `process-${running.world.story.length}`);
+  replaceFunction(createLeaseHolderId, () => () => `process-${running.sim.story.length}`);
   replaceFunction(isHolderProcessCertainlyDead, () => (holder) => holder !== createLeaseHolderId());
   replaceFunction(createDeadMansSwitchPorts, () => () => ({
-    ping: async () => void Object.assign(running.world, { hasPinged: true }),
+    ping: async () => void Object.assign(running.sim, { hasPinged: true }),
   }));
 }
 
@@ -136,7 +137,7 @@ function installNodes(): void {
     if (check.needs === 'node' && check.id !== positionsCheck.id) Object.assign(check, { appliesTo: () => false });
   replaceFunction(withDatabaseSnapshot, () => (_source, _environment, work) => work(async () => ({}) as never));
   replaceFunction(readCurrentPosition, () => async (_, { node }) => {
-    if (running.world.frozen.has(node.name)) await new Promise(() => {});
+    if (running.sim.frozen.has(node.name)) await new Promise(() => {});
     return readPosition(node.name);
   });
   replaceFunction(
@@ -148,7 +149,7 @@ function installNodes(): void {
   );
   replaceFunction(openVolumeJanitor, () => async (_ctx, _config, node) => {
     const process = running;
-    const { snapshots, setup } = process.world;
+    const { snapshots, setup } = process.sim;
     if (!setup.hasSnapshots || node !== VALIDATOR) return undefined;
     return {
       list: async () => ({ snapshots: [...snapshots.values()], places: new Set(['ledger']) }),
@@ -156,7 +157,7 @@ function installNodes(): void {
     };
   });
   replaceFunction(openConfiguredChain, () => async () => {
-    const { blockCount, frozen } = running.world;
+    const { blockCount, frozen } = running.sim;
     const chain = { blocks: TOY_CHAIN.blocks.slice(0, blockCount), hashes: TOY_CHAIN.hashes.slice(0, blockCount) };
     const source = createToySource(new ToyNode('monitor', chain));
     if (!frozen.has(CHAIN)) return source;
@@ -169,39 +170,39 @@ function installNodes(): void {
 }
 
 function readPosition(node: string): Reading {
-  const value = String((running.world.getEvents(node).at(-1) ?? 0) * 1000);
+  const value = String((running.sim.getEvents(node).at(-1) ?? 0) * 1000);
   const name = node === SEQUENCER ? 'position' : 'sequenced-ts';
-  const counter = { name, scope: 'global', value, unit: 'microseconds', source: 'life' } as const;
+  const counter = { name, scope: 'global', value, unit: 'microseconds', source: 'simulation' } as const;
   return { status: 'known', role: getComponent(node), identity: node, counters: [counter] };
 }
 
 function createCapture(node: string, encryption: Encryption, process: Process): LocalCapture {
-  const { world } = process;
+  const { sim } = process;
   return {
     source: { kind: 'postgres', at: `postgres://${node}.invalid:5432/ledger` },
     take: async ({ prefix, component, slot, fence }, { signal }) => {
-      if (world.frozen.has(node)) {
+      if (sim.frozen.has(node)) {
         await pause(FROZEN_TIMEOUT_SECONDS, signal);
         throw new CaptureFailed(`${node} does not answer`, 'Restart the node.');
       }
-      const { trueTime, clockTime } = world;
+      const { trueTime, clockTime } = sim;
       const key = `${prefix}${component}.dump`;
-      const events = world.getEvents(node);
+      const events = sim.getEvents(node);
       const reading = readPosition(node);
-      const snapshot = world.setup.hasSnapshots && node === VALIDATOR ? `ledger/data-${trueTime}` : undefined;
+      const snapshot = sim.setup.hasSnapshots && node === VALIDATOR ? `ledger/data-${trueTime}` : undefined;
       if (snapshot !== undefined) {
         const made = { kind: 'volume', id: snapshot, isReady: true, node, slot, fence } as const;
-        await process.change(() => world.snapshots.set(snapshot, made));
+        await process.change(() => sim.snapshots.set(snapshot, made));
       }
-      const { brokenAt } = world;
+      const { dumpsBrokenAt } = sim;
       const dump = Buffer.from(
-        JSON.stringify({ reading, loads: brokenAt === undefined, takenAt: trueTime } satisfies ToyDump),
+        JSON.stringify({ reading, loads: dumpsBrokenAt === undefined, takenAt: trueTime } satisfies ToyDump),
       );
       const form = { content: 'pg_dump-custom', compress: 'none', encryption, context: {} } as const;
-      const artifact = await storeArtifact(openStoreAsVault(world.vault, process), key, Readable.from([dump]), form);
+      const artifact = await storeArtifact(openStoreAsVault(sim.vault, process), key, Readable.from([dump]), form);
       const [recipient] = encryption.recipients ?? [];
-      const hidden = { ...(recipient && { key: recipient }), ...(brokenAt && { brokenAt }) };
-      world.captures.set(key, { trueTime, clockTime, events, ...(snapshot && { snapshot }), ...hidden });
+      const hidden = { ...(recipient && { key: recipient }), ...(dumpsBrokenAt && { dumpsBrokenAt }) };
+      sim.captures.set(key, { trueTime, clockTime, events, ...(snapshot && { snapshot }), ...hidden });
       const at = process.now().toISOString();
       return Captured.parse({
         startedAt: at,
@@ -225,7 +226,7 @@ function openDestination(member: Member, process: Process): Destination {
     url: store.url,
     put: async ({ key, sha256: digest }, body) => {
       assertPresent();
-      if (!store.has(key) && (await vault.putOnce(key, await collectBytes(body())))) return { outcome: 'written' };
+      if (!store.has(key) && (await vault.putOnce(key, await collect(body())))) return { outcome: 'written' };
       if (sha256(store.get(key)?.bytes ?? new Uint8Array()) === digest) return { outcome: 'same' };
       throw new MemberRefused(createTamperedFault(store.url, key));
     },

@@ -1,5 +1,5 @@
+import type { Simulation } from './simulation.ts';
 import type { Access } from './store.ts';
-import type { World } from './world.ts';
 
 interface Timer {
   readonly at: number;
@@ -14,17 +14,17 @@ const MAX_COMMAND_MS = 6 * 3_600_000;
 
 /** One command of the product. Its timers run in virtual time, and it can be killed between any two changes. */
 export class Process implements Access {
-  readonly world: World;
+  readonly sim: Simulation;
   readonly #timers = new Set<Timer>();
   #changesLeft: number;
 
-  constructor(world: World, killAfterChanges = Number.POSITIVE_INFINITY) {
-    this.world = world;
+  constructor(sim: Simulation, killAfterChanges = Number.POSITIVE_INFINITY) {
+    this.sim = sim;
     this.#changesLeft = killAfterChanges;
   }
 
-  now = (): Date => new Date(this.world.clockTime);
-  onPut: Access['onPut'] = (store, key) => this.world.notePut(store, key);
+  now = (): Date => new Date(this.sim.clockTime);
+  onPut: Access['onPut'] = (store, key) => this.sim.recordPut(store, key);
 
   async change<T>(work: () => T): Promise<T> {
     this.#changesLeft -= 1;
@@ -32,7 +32,7 @@ export class Process implements Access {
   }
 
   startTimer(wake: () => void, ms = 0): Timer {
-    const timer = { at: this.world.trueTime + Math.ceil(ms), wake };
+    const timer = { at: this.sim.trueTime + Math.ceil(ms), wake };
     this.#timers.add(timer);
     return timer;
   }
@@ -41,8 +41,8 @@ export class Process implements Access {
 
   /** Lets time pass until the command has ended or is killed. */
   async drive<T>(command: Promise<T>): Promise<T | typeof KILLED> {
-    const { world } = this;
-    const deadline = world.trueTime + MAX_COMMAND_MS;
+    const { sim } = this;
+    const deadline = sim.trueTime + MAX_COMMAND_MS;
     const state = { hasEnded: false };
     void Promise.allSettled([command]).then(() => Object.assign(state, { hasEnded: true }));
     for (;;) {
@@ -50,9 +50,9 @@ export class Process implements Access {
       if (this.#changesLeft < 0) return KILLED;
       if (state.hasEnded) return command;
       const [next] = [...this.#timers].sort((a, b) => a.at - b.at);
-      if (next === undefined || next.at > deadline) return world.fail('no wait without a limit', 'the command hangs');
+      if (next === undefined || next.at > deadline) return sim.fail('no wait without a limit', 'the command hangs');
       this.#timers.delete(next);
-      world.trueTime = Math.max(world.trueTime, next.at);
+      sim.trueTime = Math.max(sim.trueTime, next.at);
       next.wake();
     }
   }

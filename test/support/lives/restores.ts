@@ -13,9 +13,9 @@ import { PostgresToolFailed } from '../../../src/io/postgres/errors.ts';
 import { readTextFile } from '../../../src/io/text-file.ts';
 import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '../../../src/local/test-folder.ts';
 import { pause } from '../../../src/local/timers.ts';
-import { replaceFunction } from './seams.ts';
-import { collectBytes } from './store.ts';
-import { toKey } from './world.ts';
+import { collect } from '../bytes.ts';
+import { replaceFunction } from './replace-function.ts';
+import { toKey } from './simulation.ts';
 
 /** The content of a simulated dump. */
 export interface ToyDump {
@@ -34,14 +34,14 @@ export function installRestores(): void {
     recipients,
     filter: () =>
       async function* (source) {
-        yield Buffer.concat([Buffer.from(`${recipients.join(' ')}\n`), await collectBytes(source)]);
+        yield Buffer.concat([Buffer.from(`${recipients.join(' ')}\n`), await collect(source)]);
       },
   }));
   replaceFunction(
     createAgeDecryption,
     () => (identity) =>
       async function* (source) {
-        const bytes = Buffer.from(await collectBytes(source));
+        const bytes = await collect(source);
         const end = bytes.indexOf('\n');
         if (!bytes.subarray(0, end).includes(identity)) throw new WrongIdentity(1);
         yield bytes.subarray(end + 1);
@@ -69,7 +69,7 @@ export function installRestores(): void {
     return {
       title: 'a toy server',
       restore: async (_database, _content, open) => {
-        dump = JSON.parse(Buffer.from(await collectBytes(open())).toString()) as ToyDump;
+        dump = JSON.parse((await collect(open())).toString()) as ToyDump;
         await pause(1, signal);
         if (!dump.loads) throw new PostgresToolFailed('a type does not exist', 'Correct the database.');
         return undefined;

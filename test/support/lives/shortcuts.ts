@@ -12,7 +12,7 @@ import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { parseCanonicalDocument } from '../../../src/vault/documents.ts';
 import { generateKeys } from '../sets/toy-sets.ts';
-import { replaceFunction } from './seams.ts';
+import { replaceFunction } from './replace-function.ts';
 import { storedBytes } from './store.ts';
 
 /**

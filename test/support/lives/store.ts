@@ -2,12 +2,13 @@ import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, VaultUnavailable } 
 import { sha256 } from '../../../src/io/digest.ts';
 import { clampToHalfOpenRange } from '../../../src/vault/get-small.ts';
 import { assertValidKey } from '../../../src/vault/keys.ts';
+import { collect } from '../bytes.ts';
 
 export interface Entry {
   readonly bytes: Uint8Array;
   readonly modifiedAt: Date;
-  /** When a bit of it flipped, as `World.latestClockTime`. */
-  readonly rottenAt?: number;
+  /** When a bit of it flipped, as `Simulation.latestClockTime`. */
+  readonly corruptedAt?: number;
   readonly isArchived?: boolean;
 }
 
@@ -81,10 +82,6 @@ export interface Access {
   onPut(store: Store, key: string): void;
 }
 
-export async function collectBytes(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  return Buffer.concat(await Array.fromAsync(body, (part) => Buffer.from(part)));
-}
-
 export function openStoreAsVault(store: Store, access: Access): Vault & VaultJanitor {
   const describe = (key: string) => {
     const entry = store.get(key);
@@ -108,7 +105,7 @@ export function openStoreAsVault(store: Store, access: Access): Vault & VaultJan
     url: store.url,
     putOnce,
     writeOnce: async (key, body, signal) => {
-      const bytes = await collectBytes(body);
+      const bytes = await collect(body);
       signal?.throwIfAborted();
       if (!(await putOnce(key, bytes))) throw new KeyTaken(key);
       return { key, size: bytes.length, sha256: sha256(bytes) };

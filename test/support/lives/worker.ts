@@ -1,8 +1,8 @@
 import { parentPort } from 'node:worker_threads';
 import { BUGS, type BugName } from './bugs.ts';
 import { EVENTS } from './events.ts';
-import { type Failure, live } from './life.ts';
 import { installPorts } from './ports.ts';
+import { type Failure, runScenario } from './scenario.ts';
 
 export interface Job {
   readonly seeds: readonly number[];
@@ -26,7 +26,7 @@ async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> 
   Error.stackTraceLimit = isVerbose ? 20 : 0;
   const removeBug = bug && BUGS[bug]();
   for (const seed of seeds) {
-    const failure = await live(seed, outcome.counts, isVerbose);
+    const failure = await runScenario(seed, outcome.counts, isVerbose);
     outcome.lives += 1;
     if (failure !== undefined) outcome.failures.push(failure);
     if (failure !== undefined && bug !== undefined) break;

@@ -53,9 +53,9 @@ export function createDeliveryFixture() {
     };
   let reads = 0;
   const counted = Object.assign(Object.create(vault) as MemoryVault, {
-    read: (...asked: Parameters<MemoryVault['read']>) => {
+    read: (...args: Parameters<MemoryVault['read']>) => {
       reads += 1;
-      return vault.read(...asked);
+      return vault.read(...args);
     },
   });
   const run = async (
@@ -73,8 +73,8 @@ export function createDeliveryFixture() {
       signal,
       ...hooks,
     };
-    const ends = await deliverOrThrow(ports, members, bounds);
-    return Object.fromEntries(ends.map((end) => [end.member, end]));
+    const results = await deliverOrThrow(ports, members, bounds);
+    return Object.fromEntries(results.map((end) => [end.member, end]));
   };
   return {
     vault,

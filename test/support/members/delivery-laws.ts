@@ -32,12 +32,12 @@ export function checkReceiptInvariants(model: DeliveryModel, id: string, atRest:
     if (value.totals.objects !== objects) broken.push(`${key} counts ${value.totals.objects} objects, not ${objects}`);
     for (const each of value.delivered) listed.add(each.key);
   }
-  const there = model.placeOf(id).objects;
-  const invented = [...listed].filter((key) => !there.has(key));
+  const stored = model.placeOf(id).objects;
+  const invented = [...listed].filter((key) => !stored.has(key));
   if (invented.length > 0) broken.push(`receipts of ${id} list what is not there: ${invented[0]}`);
   // The next delivery lists a file whose response was lost, unless the member has turned chain files off.
-  const isMet = (key: string) => model.member(id).chainFiles !== false || !key.endsWith('.rlp');
-  const unlisted = [...there.keys()].filter((key) => !listed.has(key) && isMet(key));
+  const mustBeListed = (key: string) => model.member(id).chainFiles !== false || !key.endsWith('.rlp');
+  const unlisted = [...stored.keys()].filter((key) => !listed.has(key) && mustBeListed(key));
   if (atRest && unlisted.length > 0) broken.push(`receipts of ${id} do not list ${unlisted[0]}`);
   return broken;
 }

@@ -16,6 +16,7 @@ import { type DeliverBounds, type DeliveryResult } from '../../../src/vault/memb
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CrashableVault, type PlannedFailure } from '../../fakes/mortal-vault.ts';
+import { collect } from '../bytes.ts';
 import type { SeededRandom } from '../numbers.ts';
 import { VirtualTime } from '../virtual-time.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
@@ -177,23 +178,23 @@ export class DeliveryModel {
   held = (place: ModelDestination): string[] => [...place.objects.keys()].sort();
 
   /** One delivery, by a process of its own, from its start to its end. */
-  async deliver(asked: DeliveryRequest = {}): Promise<DeliveryOutcome> {
+  async deliver(request: DeliveryRequest = {}): Promise<DeliveryOutcome> {
     const members = (await readMembers(this.vault)).members.map(({ value }) => value);
     const due = members.filter((member) => isDeliveryDue(member, this.time.clock.now())).map(({ member }) => member);
-    const vault = new CrashableVault(this.vault, asked.doom);
+    const vault = new CrashableVault(this.vault, request.doom);
     const refused = () => members.filter(({ member }) => process.refused.has(member));
     const process: Process = { vault, due: new Set(due), refused: new Map() };
     const stop = new AbortController();
     const { signal } = stop;
     const ended = new AbortController();
-    this.time.after(asked.patience ?? this.patience, ended.signal).then(
+    this.time.after(request.patience ?? this.patience, ended.signal).then(
       () => stop.abort(new Error('told to end')),
       () => {},
     );
     const openDestination = (member: Member) => this.#destination(process, member);
     const ports = { ...this.registry, vault, signer: unprovenSigner, openDestination, signal, timer: this.time };
     try {
-      const ends = await deliverOrThrow(ports, members, asked.bounds);
+      const ends = await deliverOrThrow(ports, members, request.bounds);
       return {
         ends: Object.fromEntries(ends.map((end) => [end.member, end])),
         failed: vault.failed,
@@ -224,7 +225,7 @@ export class DeliveryModel {
   ): Promise<Stored> {
     const { item, body, signal } = put;
     process.vault.live();
-    this.#lawsOfBegin(process, member, place, item);
+    this.#checkPutIsAllowed(process, member, place, item);
     this.puts += 1;
     const act = this.middle.get(this.puts);
     if (act !== undefined) this.#acts.push(act());
@@ -232,40 +233,40 @@ export class DeliveryModel {
       process.refused.set(member, Math.min(process.refused.get(member) ?? Infinity, this.time.now()));
       throw new MemberRefused(fault);
     };
-    const whim = place.mode === 'well' || place.mode === 'slow' ? 1 : this.#random.next();
+    const roll = place.mode === 'well' || place.mode === 'slow' ? 1 : this.#random.next();
     if (place.mode === 'slow') await this.time.after(400, signal);
     else if (this.#random.chance(0.1)) await this.time.after(this.#random.below(30), signal);
     if (place.stolen) refuse(hijacked);
-    if (place.mode === 'refuses' && whim < 0.7) refuse(refusal);
-    if (place.mode === 'away' && whim < 0.7) throw new MemberUnavailable('it is away', 'Wait.');
-    if (place.mode === 'hangs' && whim < 0.5) await this.time.after(1e9, signal);
+    if (place.mode === 'refuses' && roll < 0.7) refuse(refusal);
+    if (place.mode === 'away' && roll < 0.7) throw new MemberUnavailable('it is away', 'Wait.');
+    if (place.mode === 'hangs' && roll < 0.5) await this.time.after(1e9, signal);
     const isTaken = () => place.objects.has(item.key);
     if (isTaken()) return { outcome: place.copies ? 'there' : 'same' };
     const own = item.bytes ?? this.vault.objects.get(item.key);
     if (place.copies && (own === undefined || sha256(own) !== item.sha256))
       throw new HistoryDamaged('damaged', 'Mend it.');
-    const bytes = place.copies ? own : await readBody(body());
+    const bytes = place.copies ? own : await collect(body());
     // A retry on a flaky connection reads the body twice. The second read must be verified like the first.
-    const again = this.#random.chance(0.05) && !place.copies ? await readBody(body()) : bytes;
+    const again = this.#random.chance(0.05) && !place.copies ? await collect(body()) : bytes;
     signal.throwIfAborted();
     process.vault.live();
     if (place.stolen) refuse(hijacked);
     if (isTaken()) return { outcome: place.copies ? 'there' : 'same' };
     this.#accept(place, item.key, again ?? new Uint8Array(), this.everWithout.has(member));
-    if (place.mode === 'loses answers' && whim < 0.4) throw new MemberUnavailable('the answer was lost', 'Wait.');
+    if (place.mode === 'loses answers' && roll < 0.4) throw new MemberUnavailable('the answer was lost', 'Wait.');
     return { outcome: 'written' };
   }
 
-  #lawsOfBegin(process: Process, member: string, place: ModelDestination, { key, kind }: Deliverable): void {
-    const late = this.time.now();
+  #checkPutIsAllowed(process: Process, member: string, place: ModelDestination, { key, kind }: Deliverable): void {
+    const now = this.time.now();
     if (!process.due.has(member)) this.broken.push(`${member} got ${key}, and was not due`);
-    if (late > place.forbiddenAt + MAX_REGISTRY_LAG_MS)
+    if (now > place.forbiddenAt + MAX_REGISTRY_LAG_MS)
       this.broken.push(`${key} went to ${place.path}, which nobody wants`);
-    if (late > (this.off.get(member) ?? Infinity) + MAX_REGISTRY_LAG_MS)
+    if (now > (this.off.get(member) ?? Infinity) + MAX_REGISTRY_LAG_MS)
       this.broken.push(`${member} got ${key} while it is off`);
-    if (kind === 'file' && late > (this.without.get(member) ?? Infinity) + MAX_REGISTRY_LAG_MS)
+    if (kind === 'file' && now > (this.without.get(member) ?? Infinity) + MAX_REGISTRY_LAG_MS)
       this.broken.push(`${member} got ${key}, and takes no files`);
-    if (late > (process.refused.get(member) ?? Infinity)) this.broken.push(`${member} refused, and was asked again`);
+    if (now > (process.refused.get(member) ?? Infinity)) this.broken.push(`${member} refused, and was asked again`);
   }
 
   /** Stores an object, and checks the invariants on what the member can now see. */
@@ -305,7 +306,3 @@ const getDestinationPath = ({ destination }: Member): string =>
 
 const isWanted = (key: string, chains: readonly string[] | null): boolean =>
   chains === null || !key.startsWith('chain/') || chains.includes(key.split('/')[1] ?? '');
-
-async function readBody(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  return Buffer.concat(await Array.fromAsync(body));
-}

@@ -55,7 +55,7 @@ export const createMemberIamSimulator =
  * The simulator drops `kms:EncryptionContext:…` keys, so this one passes as `kms:RequestAlias`, which our policies do
  * not use.
  */
-const aliasEncryptionContext = <T>(spoken: T): T =>
-  JSON.parse(JSON.stringify(spoken).replaceAll('kms:EncryptionContext:aws:s3:arn', 'kms:RequestAlias'));
+const aliasEncryptionContext = <T>(value: T): T =>
+  JSON.parse(JSON.stringify(value).replaceAll('kms:EncryptionContext:aws:s3:arn', 'kms:RequestAlias'));
 
 const EVERYTHING = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }] };

@@ -131,7 +131,7 @@ export class MembersOnS3 implements AsyncDisposable {
     createS3Vault({ client: this.#owner(id), bucket, account: getAccountId(id), prefix: getMemberPrefix(NETWORK, id) });
 
   /** The member's destination, through the proxy. Ignores OVERWRITABLE, which this server causes for every bucket. */
-  destination(id: string, bucket: string, way: TransferMode, vaultBucket: string): Destination {
+  destination(id: string, bucket: string, mode: TransferMode, vaultBucket: string): Destination {
     const source = { client: this.#ours, bucket: vaultBucket, prefix: NETWORK, account: US };
     const destination = createS3Destination(
       {
@@ -142,8 +142,8 @@ export class MembersOnS3 implements AsyncDisposable {
         pace,
         prefix: getMemberPrefix(NETWORK, id),
         otherServer: true,
-        ...(way === 'copies' && { source }),
-        ...(way === 'parts' && { partsFrom: 1 }),
+        ...(mode === 'copies' && { source }),
+        ...(mode === 'parts' && { partsFrom: 1 }),
       },
       { now: () => new Date() },
     );

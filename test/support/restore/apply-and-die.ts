@@ -18,20 +18,20 @@ export interface CrashRequest {
   readonly count: number;
 }
 
-const doom = JSON.parse(readFileSync(0, 'utf8')) as CrashRequest;
+const request = JSON.parse(readFileSync(0, 'utf8')) as CrashRequest;
 let seen = 0;
-await restoreAndSwapDatabases(RestorePlan.parse(doom.plan), {
-  vault: createFolderVault(doom.vault),
-  publicKeys: [doom.publicKey],
+await restoreAndSwapDatabases(RestorePlan.parse(request.plan), {
+  vault: createFolderVault(request.vault),
+  publicKeys: [request.publicKey],
   lookupProtocol: getProtocol,
-  decrypt: createAgeDecryption(doom.identity),
-  source: (component) => ({ url: doom.urls[component] ?? '' }),
+  decrypt: createAgeDecryption(request.identity),
+  source: (component) => ({ url: request.urls[component] ?? '' }),
   environment: process.env,
   clock: { now: () => new Date() },
   fencedBy: 'a test',
   onStep: ({ kind, component }) => {
-    if (`${kind} ${component}` !== doom.at) return;
+    if (`${kind} ${component}` !== request.at) return;
     seen += 1;
-    if (seen === doom.count) process.kill(process.pid, 'SIGKILL');
+    if (seen === request.count) process.kill(process.pid, 'SIGKILL');
   },
 });

@@ -66,7 +66,7 @@ export async function deployNetwork(nodes: string) {
   let written = HEAD + nodes;
   let deployed = parseConfig('ledgerhold.yaml', written);
   await writeFile(join(folder, 'ledgerhold.yaml'), written);
-  const reach = {
+  const deps = {
     rds: rds.client(),
     vault,
     clock: { now },
@@ -100,16 +100,16 @@ export async function deployNetwork(nodes: string) {
     },
     /** One run of the deployed workflow. Resolves to the result of its seal. */
     backUp: async (node: string) => {
-      const asked = getBackupNodes(deployed).find(({ run }) => run.node === node)?.run;
-      if (asked === undefined) throw new Error(`${node} is not deployed`);
-      const { network, protocol, components } = asked;
+      const request = getBackupNodes(deployed).find(({ run }) => run.node === node)?.run;
+      if (request === undefined) throw new Error(`${node} is not deployed`);
+      const { network, protocol, components } = request;
       runs += 1;
-      const run = buildToyRun(`run-${runs}`, { network, node: asked.node, protocol, components });
+      const run = buildToyRun(`run-${runs}`, { network, node: request.node, protocol, components });
       const steps = createToySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
       steps.ports.captures = createCaptureDispatcher({
-        trackers: createIdentitiesAndRdsTrackers(reach),
+        trackers: createIdentitiesAndRdsTrackers(deps),
         findSource: (name, component) =>
-          createCaptureSourceByKind(getCaptureSources(deployed)[name]?.[component], reach),
+          createCaptureSourceByKind(getCaptureSources(deployed)[name]?.[component], deps),
       });
       await steps.claim();
       await steps.capture();

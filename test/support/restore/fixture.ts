@@ -73,8 +73,8 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
       const source = (component: string): PostgresSource => ({
         url: network.server.url(component === 'participant' ? `${name}_participant` : `${name}_app`),
       });
-      const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
-      const { manifest, proof } = await verifySetStructureAndLoad('validator-1', 1, prove);
+      const verifyOptions = { vault, publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
+      const { manifest, proof } = await verifySetStructureAndLoad('validator-1', 1, verifyOptions);
       const target = (component: string) => ({
         server: formatServerAddress(source(component)),
         database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
@@ -96,7 +96,7 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
         digest: sha256,
       });
       const options: ApplyOptions = {
-        ...prove,
+        ...verifyOptions,
         environment: process.env,
         decrypt: createAgeDecryption(identity),
         source,

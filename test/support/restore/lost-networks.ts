@@ -30,19 +30,19 @@ export interface LostNetwork {
 /** Simulates a network with backups and earlier restores, and then loses some of its components. */
 export function generateLostNetwork(seed: number): LostNetwork {
   const random = createSeededRandom(seed);
-  const fixture: World = { random, members: generateMembers(random), clock: 1, replaced: [] };
+  const model: Model = { random, members: generateMembers(random), clock: 1, replaced: [] };
   for (let step = 10 + random.below(40); step > 0; step -= 1) {
     const at = random.next();
-    if (at < 0.7) advanceComponent(fixture);
-    else if (at < 0.9) capture(fixture, random.one(fixture.members).node);
-    else if (at < 0.95) restore(fixture, random.one(fixture.members));
-    else if (at < 0.97) promoteStandby(fixture);
-    else undo(fixture);
+    if (at < 0.7) advanceComponent(model);
+    else if (at < 0.9) capture(model, random.one(model.members).node);
+    else if (at < 0.95) restore(model, random.one(model.members));
+    else if (at < 0.97) promoteStandby(model);
+    else undo(model);
   }
-  return buildLostNetwork(fixture);
+  return buildLostNetwork(model);
 }
 
-interface World {
+interface Model {
   readonly random: SeededRandom;
   readonly members: readonly Member[];
   clock: number;
@@ -78,51 +78,50 @@ function generateMembers(random: SeededRandom): Member[] {
   ];
 }
 
-const getMember = (fixture: World, id: string): Member => {
-  const found = fixture.members.find((each) => each.id === id);
+const getMember = (model: Model, id: string): Member => {
+  const found = model.members.find((each) => each.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
 
 /** Advances one component: a sequencer gets a new event, or a reader catches up on some of its source's. */
-function advanceComponent(fixture: World): void {
-  const { random } = fixture;
-  const member = random.one(fixture.members);
-  fixture.clock += 1;
+function advanceComponent(model: Model): void {
+  const { random } = model;
+  const member = random.one(model.members);
+  model.clock += 1;
   if (member.role === 'sequencer') {
-    member.events = { [member.node]: [...(member.events[member.node] ?? []), fixture.clock] };
+    member.events = { [member.node]: [...(member.events[member.node] ?? []), model.clock] };
     return;
   }
-  const source = getMember(fixture, random.one(member.reads));
+  const source = getMember(model, random.one(member.reads));
   const scope = member.role === 'app' ? 'ledger' : source.node;
   const there = source.events[scope] ?? [];
   const here = member.events[scope] ?? [];
   const events = there.slice(0, here.length + random.below(there.length - here.length + 1));
   const ledger = member.events['ledger'] ?? [];
-  const grown =
-    member.role === 'app' ? {} : { ledger: [...ledger, ...events.slice(here.length).map(() => id(fixture))] };
+  const grown = member.role === 'app' ? {} : { ledger: [...ledger, ...events.slice(here.length).map(() => id(model))] };
   member.events = { ...member.events, [scope]: events, ...grown };
 }
 
-const id = (fixture: World): number => {
-  fixture.clock += 1;
-  return fixture.clock;
+const id = (model: Model): number => {
+  model.clock += 1;
+  return model.clock;
 };
 
 /** Backs up a node, readers first, while the network keeps running. */
-function capture(fixture: World, node: string): void {
-  const mine = fixture.members.filter((each) => each.node === node);
+function capture(model: Model, node: string): void {
+  const mine = model.members.filter((each) => each.node === node);
   const set = `${node}/${(mine[0]?.sets.length ?? 0) + 1}`;
   if ((mine[0]?.sets.length ?? 0) >= 3) return;
   for (const member of mine.toReversed()) {
-    member.sets.push({ set, at: id(fixture), events: member.events });
-    if (fixture.random.chance(0.5)) advanceComponent(fixture);
+    member.sets.push({ set, at: id(model), events: member.events });
+    if (model.random.chance(0.5)) advanceComponent(model);
   }
 }
 
 /** A standby takes over from a sequencer, and lacks its last events. */
-function promoteStandby(fixture: World): void {
-  const { random, members } = fixture;
+function promoteStandby(model: Model): void {
+  const { random, members } = model;
   const sequencer = random.one(members.filter(({ role }) => role === 'sequencer'));
   const { node, restored, events } = sequencer;
   const since = Math.max(0, ...restored.map(({ at, undone = at }) => undone));
@@ -131,19 +130,19 @@ function promoteStandby(fixture: World): void {
   const kept = [...old, ...all.slice(old.length, old.length + random.below(all.length - old.length + 1))];
   sequencer.events = { [node]: kept };
   const position = computeCounters('sequencer', sequencer.events);
-  restored.push({ at: id(fixture), set: '', to: Math.max(since, kept.at(-1) ?? 0), position });
-  restore(fixture);
+  restored.push({ at: id(model), set: '', to: Math.max(since, kept.at(-1) ?? 0), position });
+  restore(model);
 }
 
 /** Restores `first`, if given, and every reader that then has events that its source lacks. */
-function restore(fixture: World, first?: Member): void {
+function restore(model: Model, first?: Member): void {
   const replaced: Replaced[number][] = [];
   let isWhole = true;
-  for (const member of fixture.members) {
-    const isWrong = !member.reads.every((source) => isPrefix(member, member.events, getMember(fixture, source).events));
+  for (const member of model.members) {
+    const isWrong = !member.reads.every((source) => isPrefix(member, member.events, getMember(model, source).events));
     if (member !== first && !isWrong) continue;
     const fitting = member.sets.filter(({ events }) =>
-      member.reads.every((source) => isPrefix(member, events, getMember(fixture, source).events)),
+      member.reads.every((source) => isPrefix(member, events, getMember(model, source).events)),
     );
     const state = fitting.at(-1);
     if (state === undefined && !isWrong) continue;
@@ -154,26 +153,26 @@ function restore(fixture: World, first?: Member): void {
     if (state === undefined) {
       member.restored.length = 0;
       // Its own backups and those of its readers do not fit the new component.
-      for (const each of fixture.members) if (each === member || each.reads.includes(member.id)) each.sets.length = 0;
+      for (const each of model.members) if (each === member || each.reads.includes(member.id)) each.sets.length = 0;
     }
-    if (state !== undefined) member.restored.push({ at: id(fixture), set: state.set });
+    if (state !== undefined) member.restored.push({ at: id(model), set: state.set });
   }
-  fixture.replaced = isWhole ? replaced : [];
+  model.replaced = isWhole ? replaced : [];
 }
 
 /** Undoes the newest restore, if the network is still consistent afterwards. */
-function undo(fixture: World): void {
-  const now = new Map(fixture.members.map((member) => [member, member.events]));
-  for (const { member, events } of fixture.replaced) member.events = events;
-  const isWhole = fixture.members.every((member) =>
-    member.reads.every((source) => isPrefix(member, member.events, getMember(fixture, source).events)),
+function undo(model: Model): void {
+  const now = new Map(model.members.map((member) => [member, member.events]));
+  for (const { member, events } of model.replaced) member.events = events;
+  const isWhole = model.members.every((member) =>
+    member.reads.every((source) => isPrefix(member, member.events, getMember(model, source).events)),
   );
-  for (const { member } of fixture.replaced) {
+  for (const { member } of model.replaced) {
     const newest = member.restored.at(-1);
-    if (isWhole && newest !== undefined) newest.undone = id(fixture);
+    if (isWhole && newest !== undefined) newest.undone = id(model);
     else member.events = now.get(member) ?? {};
   }
-  if (isWhole) fixture.replaced = [];
+  if (isWhole) model.replaced = [];
 }
 
 function isPrefix(reader: Pick<Member, 'role'>, events: Events, source: Events): boolean {
@@ -185,7 +184,7 @@ function isPrefix(reader: Pick<Member, 'role'>, events: Events, source: Events):
   });
 }
 
-function buildLostNetwork({ random, members, clock }: World): LostNetwork {
+function buildLostNetwork({ random, members, clock }: Model): LostNetwork {
   const known = members.map((member) => {
     const stays = random.chance(0.5)
       ? []

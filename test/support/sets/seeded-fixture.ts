@@ -77,7 +77,7 @@ export function createSeededFixture(random: SeededRandom, keys: Keys, node: Node
   rds.onCall((called) => pickFault(called, state, random));
   const watched = withOrderCheck(rds, invocations, broken);
   const client = createDirectClient((action, params) => runEffect(() => watched(action, params)));
-  const mortal: Vault = {
+  const killableVault: Vault = {
     url: vault.url,
     putOnce: (key, body) => runEffect(() => vault.putOnce(key, body)),
     writeOnce: (...args) => runEffect(() => vault.writeOnce(...args)),
@@ -87,13 +87,13 @@ export function createSeededFixture(random: SeededRandom, keys: Keys, node: Node
     list: (...args) => vault.list(...args),
   };
   const clock = { now: () => new Date(Date.now() + (invocations.getStore()?.skew ?? 0)) };
-  const reach = { rds: client, vault: mortal, clock };
+  const deps = { rds: client, vault: killableVault, clock };
   const captures = createCaptureDispatcher({
-    trackers: { rds: createRdsTracker(reach) },
-    findSource: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
+    trackers: { rds: createRdsTracker(deps) },
+    findSource: (_, component) => createRdsSource({ kind: 'instance', id: component }, deps),
   });
   const ports = {
-    vault: mortal,
+    vault: killableVault,
     clock,
     signer: keys.signer,
     isHolderGone: () => false,

@@ -16,7 +16,7 @@ import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { storeAbsentIdentitiesMarker } from '../../../src/vault/sets/absent-identities.ts';
 
-const law: Invariant = {
+const invariant: Invariant = {
   id: 'app-behind-ledger',
   lower: { role: 'app', counter: 'seen' },
   upper: { role: 'ledger', counter: 'end' },
@@ -34,7 +34,7 @@ export const toyProtocol: Protocol = {
   },
   order: [['app', 'ledger']],
   orderReason: 'the ledger must have all that the app has seen',
-  laws: [law],
+  laws: [invariant],
   sameIdentity: [],
   positions: { queries: [], read: () => ({ status: 'unknown', reason: 'a toy' }) },
   restore: { maxAgeDays: 30, maxAgeReason: 'stated', loses: [], after: [] },

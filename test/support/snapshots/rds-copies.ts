@@ -39,14 +39,14 @@ const buildCaptureOrder = (source: string): CaptureOrder => ({
 export const MANIFEST = { manifest: 'b'.repeat(64) };
 
 /** Takes a snapshot as a backup does, and returns it as a restore target named `beside`. */
-export async function captureRestoreTarget(source: RdsSource, beside: string, place: RdsFixture): Promise<RdsTarget> {
-  const { client: rds, vault, now, pass } = place;
-  const reach = { rds, vault, clock: { now } };
-  const handle = await createRdsSource(source, reach).start?.(buildCaptureOrder(source.id));
+export async function captureRestoreTarget(source: RdsSource, beside: string, fixture: RdsFixture): Promise<RdsTarget> {
+  const { client: rds, vault, now, pass } = fixture;
+  const deps = { rds, vault, clock: { now } };
+  const handle = await createRdsSource(source, deps).start?.(buildCaptureOrder(source.id));
   if (handle === undefined) throw new Error('a snapshot has a start');
-  const ends = createRdsTracker(reach);
-  while (!(await ends.poll(handle, 0)).ended) await pass();
-  const [artifact] = (await ends.finish(handle)).artifacts;
+  const tracker = createRdsTracker(deps);
+  while (!(await tracker.poll(handle, 0)).ended) await pass();
+  const [artifact] = (await tracker.finish(handle)).artifacts;
   if (artifact === undefined) throw new Error('a snapshot leaves its reference');
   return { kind: 'rds', snapshot: await readSnapshotReference(vault, artifact), beside };
 }
@@ -56,7 +56,7 @@ export async function runRestoreSteps(target: RdsTarget, { client, pass }: Omit<
   const copies = createSnapshotRestorer(client);
   const tags = buildRestoreTags(MANIFEST, target);
   const steps: CopyStep['next'][] = [];
-  for (let looks = 0; looks < 20; looks += 1) {
+  for (let polls = 0; polls < 20; polls += 1) {
     const found: FoundCopy | undefined = await copies.find(target);
     const step = getNextRdsRestoreStep(target, tags, found);
     if (steps.at(-1) !== step.next) steps.push(step.next);

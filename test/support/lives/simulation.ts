@@ -40,8 +40,8 @@ export interface Capture extends Moment {
   readonly snapshot?: string;
   /** The key that opens it, if it is encrypted. */
   readonly key?: string;
-  /** Since when the dumps do not load, as `World.latestClockTime`. */
-  readonly brokenAt?: number;
+  /** Since when the dumps do not load, as `Simulation.latestClockTime`. */
+  readonly dumpsBrokenAt?: number;
 }
 
 /** What is true of a backup, whatever its documents say. */
@@ -64,7 +64,7 @@ export interface Member {
   hasLeft: boolean;
 }
 
-export class OracleBroken extends Error {
+export class OracleViolation extends Error {
   readonly oracle: string;
 
   constructor(oracle: string, message: string) {
@@ -74,7 +74,7 @@ export class OracleBroken extends Error {
 }
 
 /** The fields of manifests and records that say which files belong to a backup. */
-interface Cited {
+interface ManifestFields {
   readonly node: string;
   readonly seq: number;
   readonly previous: string | null;
@@ -83,7 +83,7 @@ interface Cited {
 }
 
 /** The ground truth of one scenario: what has really happened, whatever the product reports. */
-export class World {
+export class Simulation {
   readonly random: SeededRandom;
   readonly setup: Setup;
   readonly story: string[] = [];
@@ -93,7 +93,7 @@ export class World {
   trueTime: number;
   /** How far the backup machine's clock is ahead. The nodes' clocks are right. */
   clockOffset = 0;
-  readonly bornAt: number;
+  readonly startedAt: number;
   #latestClockTime = 0;
   /** The clock at the start of the last `serve` that ran to its end on this vault. */
   servedAt: number | undefined;
@@ -105,21 +105,21 @@ export class World {
   #keyCount = 1;
   /** When the operator lost each earlier key, as `latestClockTime`. */
   readonly lostKeys = new Map<string, number>();
-  brokenAt: number | undefined;
+  dumpsBrokenAt: number | undefined;
   /** The captures of each `serve` that ran to its end: it could have tested them. */
   readonly testable = new Set<Capture>();
   /** Nodes that answer, but get no new events. */
-  readonly still = new Set<string>();
+  readonly idle = new Set<string>();
 
-  readonly vault = new Store('file:///life/vault');
-  readonly second = new Store('file:///life/second');
+  readonly vault = new Store('file:///simulation/vault');
+  readonly second = new Store('file:///simulation/second');
   readonly members = new Map<string, Member>();
   /** By path, also the folders that members had before: an older vault still names them. */
   readonly folders = new Map<string, Member>();
   readonly snapshots = new Map<string, ManagedVolumeSnapshot & { readonly node: string }>();
   readonly stateFiles = new Map<string, unknown>();
   /** Earlier contents of the vault, to which it can be rolled back. */
-  readonly images: { readonly entries: ReadonlyMap<string, Entry>; readonly deleted: World['deleted'] }[] = [];
+  readonly images: { readonly entries: ReadonlyMap<string, Entry>; readonly deleted: Simulation['deleted'] }[] = [];
   /** Deleted or corrupted files, whose original bytes the operator can put back. */
   deleted: { readonly store: Store; readonly key: string; readonly entry: Entry }[] = [];
 
@@ -127,9 +127,9 @@ export class World {
   blockCount = 2;
   readonly frozen = new Set<string>();
   /** Nodes that have gone back and make no progress, with what they had before. */
-  readonly goneBack = new Map<string, Events>();
+  readonly rolledBack = new Map<string, Events>();
   /** The last backups before a node's rollback. They must be kept from its detection until the operator accepts it. */
-  readonly held = new Set<Backup>();
+  readonly rollbackHolds = new Set<Backup>();
   readonly restores: { readonly from: Backup; readonly clockTime: number; readonly record: Entry | undefined }[] = [];
 
   /** By the key of the file. */
@@ -156,7 +156,7 @@ export class World {
       hasRestoreTests: hasDumps && random.chance(0.5),
       keepLast: 1 + random.below(2),
     };
-    this.trueTime = this.bornAt = Date.parse('2027-01-01T00:00:00Z') + random.below(365 * 24 * 60) * MINUTE;
+    this.trueTime = this.startedAt = Date.parse('2027-01-01T00:00:00Z') + random.below(365 * 24 * 60) * MINUTE;
     for (const node of [VALIDATOR, SEQUENCER]) this.databases.set(node, [this.trueTime - MINUTE]);
   }
 
@@ -177,7 +177,7 @@ export class World {
 
   makeKey = (): string => toKey(++this.#keyCount);
 
-  get setNodes(): string[] {
+  get databaseNodes(): string[] {
     return this.setup.nodes.filter((node) => node !== CHAIN);
   }
 
@@ -187,18 +187,18 @@ export class World {
     this.#counts[name] = (this.#counts[name] ?? 0) + by;
   }
 
-  tell(line: string): void {
+  log(line: string): void {
     this.story.push(`${new Date(this.trueTime).toISOString().slice(0, 16)} ${line}`);
   }
 
   fail(oracle: string, message: string): never {
-    throw new OracleBroken(oracle, message);
+    throw new OracleViolation(oracle, message);
   }
 
   /** Lets time pass, in which the ledgers that run make progress. A validator that has forked stops. */
-  pass(ms: number): void {
+  advanceTime(ms: number): void {
     this.trueTime += ms;
-    const runs = (node: string) => !this.frozen.has(node) && !this.goneBack.has(node) && !this.still.has(node);
+    const runs = (node: string) => !this.frozen.has(node) && !this.rolledBack.has(node) && !this.idle.has(node);
     if (runs(CHAIN)) this.blockCount += this.random.below(3);
     if (runs(SEQUENCER)) this.databases.set(SEQUENCER, [...this.getEvents(SEQUENCER), this.trueTime - 1000]);
     if (runs(VALIDATOR) && isPrefix(this.getEvents(VALIDATOR), this.getEvents(SEQUENCER)))
@@ -206,11 +206,17 @@ export class World {
   }
 
   /** Learns of a backup when its manifest is first written. */
-  notePut(store: Store, key: string): void {
+  recordPut(store: Store, key: string): void {
     this.written.push({ store, key });
     const { bytes } = store.get(key) ?? {};
     if (bytes === undefined || !MANIFEST_KEY.test(key) || this.backups.has(sha256(bytes))) return;
-    const { node, seq, previous, components, records = [] } = JSON.parse(Buffer.from(bytes).toString()) as Cited;
+    const {
+      node,
+      seq,
+      previous,
+      components,
+      records = [],
+    } = JSON.parse(Buffer.from(bytes).toString()) as ManifestFields;
     const files = components?.flatMap(({ artifacts }) => artifacts.map((each) => each.key)) ?? [
       ...(this.backups.get(previous ?? '')?.files ?? []),
       ...records.map((each) => each.key.replace('/records/', '/').replace(/\.json$/, '')),

@@ -3,7 +3,7 @@ type AnyFunction = (...args: never[]) => unknown;
 /** Generic functions lose their type parameters here. */
 type Replacement<F extends AnyFunction> = NoInfer<(...args: Parameters<F>) => ReturnType<F>>;
 
-interface Seam<F> {
+interface Indirection<F> {
   current: F;
 }
 
@@ -12,11 +12,11 @@ interface Seam<F> {
  * only in the bundle: `bundle.ts` finds these calls in the source, and makes the functions that they name replaceable.
  */
 export function replaceFunction<F extends AnyFunction>(target: F, create: (real: F) => Replacement<F>): () => void {
-  const { seam } = target as F & { seam?: Seam<F> };
-  if (seam === undefined) throw new Error(`${target.name} is not replaceable in this bundle`);
-  const before = seam.current;
-  seam.current = create(before) as unknown as F;
+  const { indirection } = target as F & { indirection?: Indirection<F> };
+  if (indirection === undefined) throw new Error(`${target.name} is not replaceable in this bundle`);
+  const before = indirection.current;
+  indirection.current = create(before) as unknown as F;
   return () => {
-    seam.current = before;
+    indirection.current = before;
   };
 }
