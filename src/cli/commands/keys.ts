@@ -23,5 +23,6 @@ async function runKeysRotate(cli: CliContext, flags: SigningKeyRequest): Promise
     data: toSigningKeyJson(result),
     schema: SigningKeyJson,
     text: formatKeyRotationNextSteps(result, ctx.configFile),
+    details: [`current key  ${result.from}`, `next key     ${result.to}`],
   };
 }

@@ -11,7 +11,7 @@ import { type RotationStatusRequest, recheckNewestRotationSet } from '../../feat
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';
-import { formatNoRotationBackupWarning, formatRotationCheck } from '../render/rotation.ts';
+import { formatNoRotationBackupWarning, formatRotationCheck, formatRotationDetails } from '../render/rotation.ts';
 import { runBackupCommand } from './sets/backup.ts';
 
 type BeginFlags = Pick<BeginRotationRequest, 'key' | 'node'>;
@@ -55,7 +55,8 @@ async function runKeyRotationStatus(cli: CliContext, flags: RotationStatusReques
   return { ...toRotationOutcome(result.check), ...json, text: formatRotationCheck(result.check) };
 }
 
-const toRotationOutcome = ({ blockers }: RotationCheck): Pick<CommandResult, 'exit' | 'code'> => ({
-  exit: pickWorstExitCode(blockers.map(({ kind }) => KIND_EXIT_CODES[kind])),
-  code: blockers.length === 0 ? 'SAFE_TO_REVOKE' : 'NOT_SAFE_TO_REVOKE',
+const toRotationOutcome = (check: RotationCheck): Pick<CommandResult, 'exit' | 'code' | 'details'> => ({
+  exit: pickWorstExitCode(check.blockers.map(({ kind }) => KIND_EXIT_CODES[kind])),
+  code: check.blockers.length === 0 ? 'SAFE_TO_REVOKE' : 'NOT_SAFE_TO_REVOKE',
+  details: formatRotationDetails(check),
 });

@@ -89,7 +89,7 @@ async function warnIfKeyMayNotBeNew(
   if (why === undefined) return;
   ctx.report({
     type: 'warning',
-    message: `${why}. If it is the key that you want to revoke, generate its successor first, and run this again with that one.`,
+    message: `${why}. If it is the key that you want to revoke, do not revoke it yet: generate its successor, and run this again with that key.`,
   });
 }
 

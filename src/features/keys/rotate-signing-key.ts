@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { dirname, relative } from 'node:path';
+import { relative } from 'node:path';
 import { getErrorCode } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -77,7 +77,10 @@ async function openOrCreateNextKey(
   const file =
     keyFile === undefined ? path(getNextKeyFileName(signing.keyFile ?? 'signing-key.pem')) : resolvePath(keyFile);
   await generateSigningKeyFile(file).catch((error: unknown) => {
-    if (!(error instanceof KeyFileUnusable) || getErrorCode(error.cause) !== 'EEXIST') throw error;
+    if (!(error instanceof KeyFileUnusable)) throw error;
+    if (getErrorCode(error.cause) === 'EEXIST') return;
+    const remedy = getWriteRemedy(error.cause, 'Create its folder, or name another file with --key-file.');
+    throw new UsageError(`the next signing key cannot be written to ${file}`, remedy, { cause: error.cause });
   });
   return { signer: await createKeyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
 }
@@ -94,11 +97,9 @@ async function writePublicKeyIfAbsent(file: string, pem: string): Promise<void> 
   try {
     await createFile(file, pem);
   } catch (cause) {
-    if (getErrorCode(cause) === 'EEXIST' && (await readFile(file, 'utf8')) === pem) return;
     if (getErrorCode(cause) !== 'EEXIST')
-      throw new FileNotWritten(`${file} cannot be written`, getWriteRemedy(cause, `Check ${dirname(file)}.`), {
-        cause,
-      });
-    throw new UsageError(`the public key cannot be written to ${file}`, `Check ${dirname(file)}.`, { cause });
+      throw new FileNotWritten(`${file} cannot be written`, getWriteRemedy(cause, 'Check its folder.'), { cause });
+    if ((await readFile(file, 'utf8')) === pem) return;
+    throw new UsageError(`${file} exists, and is not the next public key`, 'Move it away, and run this again.');
   }
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { chmod, mkdtemp, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -93,6 +93,13 @@ describe('keys rotate', () => {
     ];
     const { stdout } = await promisify(execFile)('openssl', [...args, at(getPublicKeyObjectKey(to))]);
     expect(stdout).toContain('Verified OK');
+  });
+
+  test('keys rotate into a missing folder says to create the folder, and works after that', async () => {
+    const { exit, json } = await cli('keys', 'rotate', '--key-file', 'keys/next.pem');
+    expect([exit, json()['error']]).toMatchObject([2, { remedy: expect.stringMatching(/^Create its folder/) }]);
+    await mkdir(join(cwd, 'keys'));
+    expect((await cli('keys', 'rotate', '--key-file', 'keys/next.pem')).exit).toBe(0);
   });
 
   test('keys rotate fails with a remedy if the current key is missing', async () => {

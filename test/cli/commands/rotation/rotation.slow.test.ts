@@ -119,7 +119,7 @@ ${more}`,
     });
     const { exit, stdout } = await cli(['restore', 'plan', '--out', 'older.json']);
     expect([exit, stdout]).toEqual([0, expect.stringContaining('run `ledgerhold backup --node node-1` first')]);
-    expect(stdout).toContain(`node-1/1 lacks keys that participant has got since: ${another}.`);
+    expect(stdout).toContain(`node-1/1 lacks keys that participant has added since: ${another}.`);
   });
 
   test('a key rotation without an earlier backup warns that the key may not be new', async () => {
@@ -134,7 +134,11 @@ ${more}`,
     const arn = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     await inParticipant(`INSERT INTO common_kms_metadata_store VALUES ('1220${'7c'.repeat(32)}', '${arn}', 0, NULL)`);
     const { exit, stdout, stderr } = await cli(['rotation', 'begin', '--key', SIGNING]);
-    expect([exit, stdout]).toEqual([0, expect.stringMatching(/^SAFE_TO_REVOKE: node-1\/2 has the new key/)]);
+    expect([exit, ...stdout.split('\n').slice(0, 2)]).toEqual([
+      0,
+      'SAFE_TO_REVOKE: node-1/2 has every key that node-1 has now.',
+      `Revoke only the older key that ${SIGNING} replaces, never this key itself.`,
+    ]);
     expect(stderr).toContain(`${SIGNING} is not new: node-1/1 of`);
     expect(await json('show', 'latest')).toMatchObject({ signed: { facts: { 'participant.kmsKeys': arn } } });
     // Also while the databases are lost.
