@@ -1,14 +1,17 @@
 import type { ReceiverTest } from '../../features/serve/notifications/send-test.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
-export const formatNotifyTest = (tests: readonly ReceiverTest[]): string[] =>
-  formatTable(
-    tests.flatMap(({ status, receiver, reason, error }) => [
-      [
-        status,
-        receiver,
-        error?.message ?? reason ?? 'accepted a test alarm and its all-clear; check that both arrived',
-      ],
-      ...(error === undefined ? [] : [['', '', `→ ${error.remedy}`]]),
-    ]),
-  );
+export function formatNotifyTest(tests: readonly ReceiverTest[]): string[] {
+  const listReceivers = (wanted: ReceiverTest['status']) =>
+    tests.flatMap(({ status, receiver }) => (status === wanted ? receiver : [])).join(', ');
+  const [sent, failed] = [listReceivers('sent'), listReceivers('failed')];
+  const rows = tests.flatMap(({ status, receiver, reason, error }) => [
+    ...(status === 'sent' ? [] : [[status, receiver, error?.message ?? reason ?? '']]),
+    ...(error === undefined ? [] : [['', '', `→ ${error.remedy}`]]),
+  ]);
+  return [
+    ...(failed === '' ? [] : [`The test alarm did not reach ${failed}.`]),
+    ...(sent === '' ? [] : [`Sent a test alarm and its all-clear to ${sent}. Check that both arrived.`]),
+    ...formatTable(rows),
+  ];
+}

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { createTimeFormatter } from '../../core/report/period.ts';
 import { type Control, RESULT_LABELS, type Report } from '../../core/report/report.ts';
 import type { WrittenReport } from '../../features/report/report.ts';
@@ -21,11 +22,12 @@ function formatHeading(report: Pick<Report, 'network' | 'from' | 'to' | 'timeZon
 /** Without `isVerbose`, lists only the requirements that are not known to be met. */
 export function formatWrittenReport({ report, files, stored }: WrittenReport, isVerbose: boolean): string[] {
   const shown = report.controls.filter(({ result }) => isVerbose || result === 'not-met' || result === 'unknown');
+  const [page, ...others] = files;
   return [
     formatHeading(report),
     ...formatTable(shown.flatMap(buildControlRows)),
-    report.signer === null ? 'Wrote the report, without a signature:' : 'Wrote and signed the report:',
-    ...files.map((path) => `  ${path}`),
+    `${report.signer === null ? 'Wrote the report, without a signature' : 'Wrote and signed the report'}: ${page}`,
+    `Keep it together with ${others.map((path) => basename(path)).join(' and ')}.`,
     ...(stored === null ? [] : [`Stored in the vault as ${stored}`]),
   ];
 }
@@ -43,7 +45,7 @@ function buildControlRows({ title, result, rows }: Control): string[][] {
 export function formatVerifiedReport({ status, report, vault, findings }: VerifiedReport): string[] {
   if (report === null) {
     const outcome = status === 'violated' ? 'The report failed verification.' : 'The report could not be verified.';
-    return [...findings.map(({ code, text }) => `${code}  ${text}`), outcome];
+    return [outcome, ...findings.map(({ code, text }) => `  ${code}  ${text}`)];
   }
   return [
     `The report is genuine: signed by ${report.signer}, and unchanged.`,

@@ -118,7 +118,7 @@ describeWithPostgres('the second account tests its copies of RDS snapshots', () 
   });
 
   test('an off-site restore test checks the newest copied backup, cleans up, and records the result', async () => {
-    const { exit, stdout, stderr } = await drill();
+    const { exit, stdout, stderr } = await drill('--verbose');
     expect(stdout + stderr).toContain('bank/1 passed its restore test');
     expect(exit).toBe(0);
     expect(stderr).toContain('so an earlier backup is tested');

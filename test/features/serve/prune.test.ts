@@ -32,6 +32,10 @@ test('a dry run of prune changes nothing, and lists what the real run then remov
   const real = await pruneBackups(ctx, {});
   expect(real.nodes).toMatchObject([{ expired: ['toy-1/1', 'toy-1/2'] }, { node: 'consortium', skipped: 'chain' }]);
   expect(real.nodes).toMatchObject([...dry.nodes]);
+  expect(formatPruneResult(real)).toEqual([
+    expect.stringMatching(/^Removed 2 backups \(.*\), and kept 1\.$/),
+    'consortium: all files of a chain are always kept',
+  ]);
   assertMatchesSchema(PruneJson, toPruneJson(real));
   expect((await pruneBackups(ctx, { node: 'toy-1' })).nodes).toMatchObject([
     { expired: [], kept: [{ id: 'toy-1/3' }] },

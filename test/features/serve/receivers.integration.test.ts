@@ -115,7 +115,7 @@ describe('notify test', () => {
     await using services = await startServices();
     const { exit, stdout } = await runCli(['notify', 'test'], { cwd, env: services.env });
     expect(exit).toBe(0);
-    expect(stdout).toMatch(/^sent +slack .*\nsent +teams .*\nsent +pagerDuty .*\nskipped +deadMansSwitch /);
+    expect(stdout).toMatch(/^Sent a test alarm .* to slack, teams, pagerDuty\. .*\nskipped +deadMansSwitch /);
     expect(services.calls).toEqual({ slack: 2, teams: 2, pagerDuty: 2 });
     expect(services.received.pagerDuty).toMatchObject([{ event_action: 'trigger' }, { event_action: 'resolve' }]);
   });

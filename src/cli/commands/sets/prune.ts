@@ -15,7 +15,9 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 async function runPrune(cli: CliContext, request: PruneRequest): Promise<CommandResult> {
-  const result = await pruneBackups(await loadContext(cli), request);
+  // Only `--damaged` reads the backups, and takes long enough for progress.
+  const showsProgress = cli.flags.verbose === true || request.damaged === true;
+  const result = await pruneBackups(await loadContext(showsProgress ? cli : { ...cli, note: () => {} }), request);
   const errors = result.nodes.flatMap(({ error }) => error ?? []);
   const exit = pickWorstExitCode(errors.map(getExitCode));
   const mainError = errors.find((error) => getExitCode(error) === exit);

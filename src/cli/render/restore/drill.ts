@@ -10,13 +10,17 @@ const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
   unknown: 'could not be tested',
 };
 
-/** Unless `isVerbose`, a test that passed shows only its last step and the steps that did not pass. */
+/** Unless `isVerbose`, a test that passed shows only its last step, if that is not the routine check of positions. */
 export function formatDrillReport({ result, record, unrecorded, execution }: DrillReport, isVerbose = false): string[] {
   const where = execution === undefined ? 'on this machine' : 'on AWS';
   const { set, outcome, steps, rtoMilliseconds } = result;
   const unopened = listUnopenedComponents(result);
   const isComplete = isVerbose || outcome !== 'passed';
-  const shown = steps.filter((step) => isComplete || step.outcome !== 'passed' || step === steps.at(-1));
+  const shown = isComplete ? steps : steps.slice(-1).filter(({ name }) => name !== 'check positions and identity');
+  const saved =
+    unrecorded === undefined
+      ? `The result is saved in the vault${isComplete ? `: ${record}` : '.'}`
+      : `The result was not saved: ${unrecorded.reason}`;
   return [
     `${set} ${VERDICTS[outcome]}.`,
     ...formatTable(
@@ -28,14 +32,11 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
       ]),
     ),
     ...(unopened.length > 0 ? [`Not opened, so not tested: ${unopened.join(' and ')}.`] : []),
-    ...(outcome === 'passed' ? [formatRecoveryTime(rtoMilliseconds, where)] : []),
-    unrecorded === undefined
-      ? `The result is saved in the vault: ${record}`
-      : `The result was not saved: ${unrecorded.reason}`,
+    outcome === 'passed' ? `${formatRecoveryTime(rtoMilliseconds, where)} ${saved}` : saved,
   ];
 }
 
-const formatRecoveryTime = (milliseconds: number, drillLocationPhrase: string): string =>
+const formatRecoveryTime = (milliseconds: number, where: string): string =>
   milliseconds === 0
     ? 'Nothing was restored, so no recovery time was measured.'
-    : `Measured recovery time: ${formatMilliseconds(milliseconds)}, ${drillLocationPhrase}.`;
+    : `Measured recovery time: ${formatMilliseconds(milliseconds)}, ${where}.`;

@@ -5,12 +5,15 @@ import { formatTable } from '../../../features/shared/format.ts';
 
 const SKIPPED = { chain: 'all files of a chain are always kept', aws: 'its retention runs on AWS, not here' } as const;
 
-/** A line for each node. The backups are listed in a dry run, and with `isVerbose`. */
+/** The verdict, and what was skipped or failed. Nodes and backups are listed in a dry run, and with `isVerbose`. */
 export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose = false): string[] {
   const count = nodes.reduce((sum, { expired }) => sum + expired.length, 0);
   const bytes = nodes.reduce((sum, node) => sum + node.bytes, 0);
   const removed = count === 0 ? 'no backup' : `${formatCount(count, 'backup')} (${formatBytes(bytes)})`;
-  const verdict = dryRun ? `Dry run: would remove ${removed}. Nothing was changed.` : `Removed ${removed}.`;
+  const kept = nodes.reduce((sum, node) => sum + node.kept.length, 0);
+  const verdict = dryRun
+    ? `Dry run: would remove ${removed}, and keep ${kept}. Nothing was changed.`
+    : `Removed ${removed}, and kept ${kept}.`;
   return [
     `${nodes.some(({ error }) => error !== undefined) ? 'INCOMPLETE: ' : ''}${verdict}`,
     ...nodes.flatMap((node) => formatPrunedNode(node, dryRun, dryRun || isVerbose)),
@@ -23,13 +26,14 @@ function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boo
   const failure = error === undefined ? [] : [`${node}: ${error.name}: ${error.message}`, `  ${error.remedy}`];
   if (error !== undefined && expired.length + kept.length === 0) return failure;
   const verb = dryRun ? 'to remove' : 'removed';
+  const summary = `${node}: ${formatCount(expired.length, 'backup')} ${verb}, ${kept.length} kept`;
   const backups = [
     ...expired.map((id) => [`  ${id}`, verb]),
     ...kept.map(({ id, reasons }) => [`  ${id}`, `kept: ${reasons.join('; ')}`]),
     ...snapshots.map((id) => [`  ${id}`, 'snapshot deleted']),
   ];
   return [
-    `${node}: ${formatCount(expired.length, 'backup')} ${verb}, ${kept.length} kept`,
+    ...(listsBackups || busySnapshots.length > 0 ? [summary] : []),
     ...formatTable([
       ...(listsBackups ? backups : []),
       ...busySnapshots.map((id) => [`  ${id}`, 'snapshot still in use: run again later']),

@@ -1,16 +1,17 @@
 import { expect, test } from '@jest/globals';
 import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
+import { createDrillProgress } from '../../../../src/cli/render/restore/drill-progress.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
 
-test('the restore test report for a keys-only backup mentions no database server', () => {
+function buildPassedResult(...names: string[]) {
   const at = Instant.parse('2026-11-21T08:00:00Z');
-  const steps = ['prove the set', 'open keys'].map((name) => ({
+  const steps = names.map((name) => ({
     name,
     outcome: 'passed' as const,
     milliseconds: 5,
     text: '1 kB',
   }));
-  const result = {
+  return {
     format: 'ledgerhold/drill/1' as const,
     network: NetworkName.parse('acme'),
     node: NodeName.parse('master'),
@@ -22,6 +23,10 @@ test('the restore test report for a keys-only backup mentions no database server
     startedAt: at,
     endedAt: at,
   };
+}
+
+test('the restore test report for a keys-only backup mentions no database server', () => {
+  const result = buildPassedResult('prove the set', 'open keys');
   const text = formatDrillReport({ result, record: 'drills/master/1.json' });
   expect(text[0]).toBe('master/1 passed its restore test: what comes back is what was backed up.');
   expect(text.filter((line) => line.startsWith('  '))).toEqual([expect.stringMatching(/^ {2}open keys +passed/)]);
@@ -29,4 +34,22 @@ test('the restore test report for a keys-only backup mentions no database server
     /^ {2}verify the backup +passed/,
   );
   expect(text.join('\n')).not.toContain('server');
+});
+
+test('a routine restore test that passed is reported in two lines', () => {
+  const result = buildPassedResult('prove the set', 'restore participant', 'check positions and identity');
+  expect(formatDrillReport({ result, record: 'drills/master/1.json' }).slice(1)).toEqual([
+    'Measured recovery time: 5 ms, on this machine. The result is saved in the vault.',
+  ]);
+});
+
+test.each([
+  [false, []],
+  [true, ['restore participant: passed in 30 s']],
+])('with --verbose %s, a slow step of a restore test prints %j', (verbose, expected) => {
+  const lines: string[] = [];
+  const flags = { config: 'ledgerhold.yaml', json: false, quiet: false, verbose };
+  const { onStep } = createDrillProgress({ flags, note: (line) => void lines.push(line) });
+  onStep({ name: 'restore participant', outcome: 'passed', milliseconds: 30_000, text: '' });
+  expect(lines).toEqual(expected);
 });
