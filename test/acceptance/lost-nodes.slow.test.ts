@@ -96,7 +96,7 @@ nodes:
     expect(await cli(...all)).toMatchObject({ exit: 5, json: { code: 'REPAIR_NEEDED', folder: null } });
     const planned = await cli(...all, '--with-repairs');
     expect(planned).toMatchObject({ exit: 0, json: { plan: { restores: [{ set: 'bank/1' }] } } });
-    expect(JSON.stringify(planned.json)).toContain('found a new synchronizer');
+    expect(JSON.stringify(planned.json)).toContain('set up a new synchronizer');
     for (const node of ['sync', 'bank']) await backup(node);
     expect(await disaster(['bank/participant'], ['participant'])).toEqual({
       'sync/mediator': 'stay',

@@ -207,7 +207,7 @@ function explainRejectedState(partIndex: number, stateIndex: number, { parts, li
     if (found === undefined || choice === undefined) continue;
     return describeStateConflict(found, side, `${parts[other]?.id} ${describeChoice(choice)}`);
   }
-  return 'with it, another component would have no state that fits';
+  return 'with it, another component would have no consistent backup or state';
 }
 
 export function describeChoice(choice: Choice): string {

@@ -79,13 +79,13 @@ function buildPauseAndResumeBackupSteps(backups: DeploymentContext['backups']): 
   }
   if (backups === undefined) {
     return {
-      stop: { run: '# end `ledgerhold serve`, wherever it runs', why: STOP_WHY },
+      stop: { run: '# stop `ledgerhold serve`, wherever it runs', why: STOP_WHY },
       start: [{ run: '# start `ledgerhold serve` again', why: 'backups continue' }],
     };
   }
   const service = quoteShellArg(backups.service);
   return {
-    stop: { run: `systemctl stop ${service}`, why: `end \`ledgerhold serve\`: ${STOP_WHY}` },
+    stop: { run: `systemctl stop ${service}`, why: `stop \`ledgerhold serve\`: ${STOP_WHY}` },
     start: [{ run: `systemctl start ${service}`, why: 'start `ledgerhold serve` again: backups continue' }],
   };
 }

@@ -1,7 +1,7 @@
 import { defineError } from '../errors.ts';
 
 export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: string) => [
-  `no order of points in time fits: the server of ${server} has a reader and a source of another server’s databases`,
+  `no order of points in time fits: the server of ${server} both reads from another server’s databases and is read by them`,
   'Restore backups, without --at.',
 ]);
 

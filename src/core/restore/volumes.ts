@@ -36,7 +36,7 @@ export function buildKubernetesVolumeRestoreCommands(volume: LostVolume): Comman
     },
     {
       run: `${kubectl} get volumesnapshot ${quoteShellArg(snapshot)}`,
-      why: 'see that the snapshot is there, and READYTOUSE. If it is not, go no further: choose another backup',
+      why: 'check that the snapshot exists and is READYTOUSE. If it is not, go no further: choose another backup',
     },
     {
       run: `${kubectl} patch pv "$(${kubectl} get ${pvc} -o jsonpath='{.spec.volumeName}')" -p ${keep}`,

@@ -53,7 +53,7 @@ export async function verifyReportWithVault(ctx: VaultContext, file: string): Pr
 async function verifyReportAt({ resolvePath }: BaseContext, file: string, trusted: ReadonlySet<string>) {
   const named = resolvePath(file);
   const path = named.replace(/\.(html|json|sig)$/, '');
-  const remedy = 'Name the report’s .html file, with the .json and .sig beside it.';
+  const remedy = 'Name the report’s .html file, with the .json and .sig in the same folder.';
   if (path === named) throw new UsageError(`${named} is not a report file`, remedy);
   if ((await readIfPresent(named)) === undefined) throw new UsageError(`${named} does not exist`, remedy);
   const [html, sig, json] = await Promise.all(REPORT_EXTENSIONS.map((each) => readIfPresent(`${path}.${each}`)));
@@ -77,7 +77,7 @@ async function verifyCitations(vault: Vault, { controls }: Report): Promise<Find
     const bytes = await vault.get(key);
     if (bytes !== undefined && sha256(bytes) === digest) return [];
     const what = bytes === undefined ? 'is missing' : 'has changed';
-    return [createViolation('EVIDENCE_CHANGED', key, `${key}, which the report cites, ${what} in ${vault.url}`)];
+    return [createViolation('EVIDENCE_CHANGED', key, `${key}, which the report refers to, ${what} in ${vault.url}`)];
   });
   return findings.flat();
 }

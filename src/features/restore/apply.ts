@@ -123,7 +123,7 @@ function assertRequestSuitsPlan(request: ApplyRequest): void {
 function requireConfig(ctx: VaultContext): Context {
   const loaded = ctx.findConfig();
   if (loaded !== undefined) return createContext(ctx, loaded, ctx.access);
-  throw new ConfigMissing('this plan cannot be applied without the configuration', 'Name it with --config FILE.');
+  throw new ConfigMissing('this plan cannot be applied without the config', 'Name it with --config FILE.');
 }
 
 /** Rejects with `ApprovalMissing`. A dry run only warns. */

@@ -92,7 +92,7 @@ async function* openCopies(ctx: Context, vault: Vault, named: readonly string[] 
   for (const location of named ?? []) {
     const copy = await openVaultAt(ctx, location);
     if ((await copy.stat(FORMAT_KEY)) === undefined)
-      throw new UsageError(`${copy.url} is not a vault`, 'A member’s copy is in PLACE/ledgerhold/NETWORK/MEMBER.');
+      throw new UsageError(`${copy.url} is not a vault`, 'Check --from. For a member, add /ledgerhold/NETWORK/MEMBER.');
     yield { vault: copy, isMember: false };
   }
   if (named !== undefined) return;
@@ -159,7 +159,7 @@ async function takeCopy(
   if (first !== undefined && request.skipDamaged !== true) {
     throw new CatchUpRefused(
       `${url} is newer, but damaged: ${first}${more.length === 0 ? '' : `, and ${more.length} more`}`,
-      'Repair it, or name another copy with --from. To take it without the damaged files, add --skip-damaged.',
+      'Repair it, or name another copy with --from. To use it without the damaged files, add --skip-damaged.',
     );
   }
   const result = { url, state: 'newer', ...summarizePlan(plan) } as const;

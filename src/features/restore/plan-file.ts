@@ -60,7 +60,7 @@ function assertNotOtherPlanKind(file: string, value: unknown): void {
   if (NetworkPlan.safeParse(value).success) {
     throw new PlanUnreadable(
       `${file} is the plan for a whole network`,
-      'Run the commands of the runbook.md beside it, one after the other.',
+      'Run the commands of the runbook.md in its folder, one after the other.',
     );
   }
   if (FailoverPlan.safeParse(value).success) {

@@ -38,7 +38,7 @@ export async function dropNamedLeftoverDatabases(ctx: Context, request: RemoveRe
   // A restore puts the node's name into the names of the databases that it leaves.
   const byNode = Map.groupBy(request.databases, (database) => nodes.find((node) => database.includes(`_${node}-`)));
   const [unknown] = byNode.get(undefined) ?? [];
-  if (unknown !== undefined) throw new NotLeftOver(unknown, 'no restore of a node of this config has left it');
+  if (unknown !== undefined) throw new NotLeftOver(unknown, 'it is not left over from a known restore');
   const databases: FoundDatabase[] = [];
   for (const [name = '', names] of byNode) {
     const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
@@ -63,7 +63,7 @@ export async function dropNamedLeftoverDatabases(ctx: Context, request: RemoveRe
 function warnRestoreCannotBeUndone(ctx: Context, orphans: readonly FoundDatabase[]): void {
   for (const [set, databases] of Map.groupBy(orphans, (orphan) => orphan.set)) {
     const names = databases.map(({ database }) => database);
-    const message = `the restore from ${set} cannot be undone any more, so ${names.join(', ')} is of no use: ${formatRemoveCommand(ctx, names)}`;
+    const message = `the restore from ${set} cannot be undone any more, so ${names.join(', ')} is no longer needed: ${formatRemoveCommand(ctx, names)}`;
     ctx.report({ type: 'warning', message });
   }
 }

@@ -103,7 +103,7 @@ export const canton: Protocol = {
       cantonbft: 'onboard a new orderer to the synchronizer',
       participant:
         'restore a state of it that fits its sequencer, also from its operator’s own backups, or onboard it again from its identities',
-      sequencer: 'found a new synchronizer, and move the participants’ contracts to it',
+      sequencer: 'set up a new synchronizer, and move the participants’ contracts to it',
     },
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',

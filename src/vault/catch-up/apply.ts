@@ -41,7 +41,7 @@ async function setAside({ remove, duplicate }: CatchUpPlan, ports: CatchUpPorts)
     await janitor.remove(key).catch((cause: unknown) => {
       if (!(cause instanceof VaultUnavailable)) throw cause;
       throw new VaultUnavailable(
-        `${key} must give way, and could not be removed from ${vault.url}: ${cause.message}`,
+        `${key} must be replaced, but could not be removed from ${vault.url}: ${cause.message}`,
         'If this store forbids deletions, keep it for its own backups, give `vault` an empty location, and run this again.',
         { cause },
       );

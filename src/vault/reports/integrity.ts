@@ -13,7 +13,7 @@ const HEADING = {
   id: 'integrity',
   title: 'Backups are intact',
   criterion:
-    'When this report is made, every manifest in the vault is signed by a trusted key and cites the one before it, the parts of each backup fit together, each file has its recorded size, and no earlier read has found damage that is still there.',
+    'When this report is made, every manifest in the vault is signed by a trusted key and is linked to the one before it, the parts of each backup fit together, each file has its recorded size, and no earlier read has found damage that is still there.',
 } as const;
 
 const WITHOUT_KEY = {

@@ -44,7 +44,7 @@ async function judgeTests(facts: ReportFacts, node: ReportedNode): Promise<RowPa
   const others = inPeriod.filter(({ value }) => value.outcome !== 'passed');
   const restored =
     rtoMilliseconds === 0 ? ', but restored nothing' : `: recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
-  const ending = { passed: `passed${restored}`, failed: 'failed', unknown: 'could not decide' }[outcome];
+  const ending = { passed: `passed${restored}`, failed: 'failed', unknown: 'had no clear result' }[outcome];
   const hasRestored = outcome === 'passed' && rtoMilliseconds > 0;
   const count =
     inPeriod.length === 0

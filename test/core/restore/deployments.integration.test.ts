@@ -62,7 +62,7 @@ describe('the backup service is stopped first and started last', () => {
   test.each([
     [{ service: 'ledgerhold' }, 'systemctl stop ledgerhold', 'systemctl start ledgerhold'],
     ['aws', '# disable the schedule', '# enable the schedule'],
-    [undefined, '# end `ledgerhold serve`', '# start `ledgerhold serve`'],
+    [undefined, '# stop `ledgerhold serve`', '# start `ledgerhold serve`'],
   ] as const)('a restore stops the backup service first and starts it last: %j', (backups, first, last) => {
     const { stop, start } = buildStopAndStartCommands(undefined, { backups });
     expect(stop[0]?.run).toContain(first);

@@ -61,7 +61,7 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     for (const found of [await clientsAt(gone.href), await clientsAt('', '{ rds: old }')]) {
       expect(hasWriters(found)).toBe(false);
       expect(describeFailedClientQueries(found)).toEqual([
-        expect.stringMatching(/^nobody can say who is connected to the old main: \w/),
+        expect.stringMatching(/^it is not known who is connected to the old main: \w/),
       ]);
     }
   });

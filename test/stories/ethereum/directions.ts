@@ -51,7 +51,7 @@ export async function rejoinNetwork(network: Network, operator: Operator, printe
     newId = (await operator.paste(command, variables)).trim();
   }
 
-  await follow(printed, 'If the network still makes blocks:', [
+  await follow(printed, 'If the network still produces blocks:', [
     [/^Start the node with the options and peers of its network/, () => node.start()],
     [/^Raft: do not start the node under its old id/, skip],
     [/set OLD_ID to its raftId/, findOldId],
@@ -67,7 +67,7 @@ export interface RemainingNodes {
   readonly survivors: readonly Node[];
 }
 
-const LOST_NETWORK = 'If the network stands still or is lost:';
+const LOST_NETWORK = 'If the network has halted or is lost:';
 const FIND_SURVIVORS = /^First find the highest surviving node.* --survivor URL/;
 
 /** Follows the directions for a network that commits no blocks. */

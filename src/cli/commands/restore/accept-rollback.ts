@@ -14,7 +14,8 @@ async function runAcceptRollback(cli: CliContext, request: { readonly node?: str
   if (data.accepted.length === 0)
     return { ...result, code: 'NO_ROLLBACK', text: [`${data.node} has no rollback to accept.`] };
   const text = data.accepted.map(
-    ({ set, drops }) => `Accepted: ${drops.map(formatPositionDrop).join(', ')}. ${set} may now expire.`,
+    ({ set, drops }) =>
+      `Accepted the rollback of ${data.node}: ${drops.map(formatPositionDrop).join(', ')}. Retention may now remove ${set}, the last backup from before it.`,
   );
   return { ...result, code: 'ACCEPTED', text };
 }

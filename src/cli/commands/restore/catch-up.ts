@@ -9,8 +9,8 @@ import { formatCatchUp } from '../../render/restore/catch-up.ts';
 export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--from <copy...>', 'a folder or s3://bucket/prefix; default: the second vault and the members')
-    .option('--dry-run', 'verify the copies and show what would be taken, without changing anything')
-    .option('--skip-damaged', 'take a damaged copy too, without the files that are missing or have changed')
+    .option('--dry-run', 'verify the copies and show what would be copied, without changing anything')
+    .option('--skip-damaged', 'use a damaged copy too, without the files that are missing or have changed')
     .option('--public-key <file...>', 'also trust these signing keys, if the config is older than the copy')
     .action(act(runCatchUp));
 }

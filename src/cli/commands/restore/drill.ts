@@ -25,11 +25,11 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .option(
       '--start <command>',
-      'then start the node’s software on the restored databases: they are in the variables DRILL_<COMPONENT>_URL and so on',
+      'then start the node’s software on the restored databases: it gets their addresses in DRILL_<COMPONENT>_URL and similar variables',
     )
     .option(
       '--healthy <url>',
-      'with --start: answers with 2xx when the node is healthy; default: the command exits with 0',
+      'with --start: a URL that answers with 2xx when the node is healthy; default: the command exits with 0',
     )
     .option('--stay <time>', 'with --healthy: how long the node must stay healthy; default: 60 seconds')
     .option('--set <set>', 'node/number, a number, a scheduled time, or latest (the default)')

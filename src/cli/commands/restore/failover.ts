@@ -35,7 +35,7 @@ export function defineFailover(command: Command, act: HandlerFactory): void {
 
 async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promise<CommandResult> {
   if (flags.node !== undefined || flags.only !== undefined) {
-    throw new UsageError('--node and --only do not go with a failover', 'Name nodes or databases with --lost.');
+    throw new UsageError('--node and --only cannot be used with a failover', 'Name nodes or databases with --lost.');
   }
   const ctx = await loadContext(cli);
   const fenced = toFenceConfirmation(flags);

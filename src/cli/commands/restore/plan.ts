@@ -29,8 +29,8 @@ export function definePlan(command: Command, act: HandlerFactory): void {
       '--at <time>',
       'for databases in RDS or archived by pgBackRest: restore them to this time by their transaction logs, or `latest`; a database that another one reads from is restored to a slightly later time',
     )
-    .option('--apart <seconds>', 'with --at: how much later; default: 60', parseSeconds)
-    .option('--with-repairs', 'with --lost: plan the others even if no backup fits for some of them')
+    .option('--apart <seconds>', 'with --at: how much later that database is restored; default: 60', parseSeconds)
+    .option('--with-repairs', 'with --lost: plan the others even if some have no usable backup')
     .option(
       '--out <file>',
       'the new file for the plan; default: restore-<node>-<number>.json; with --lost: the new folder',

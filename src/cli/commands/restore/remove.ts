@@ -9,7 +9,7 @@ import { formatRemovedDatabases } from '../../render/restore/leftover-databases.
 export function defineRemoveLeftoversCommand(command: Command, act: HandlerFactory): void {
   command
     .command('remove')
-    .description('remove databases that restores have left, as `status` lists them')
+    .description('delete the old databases that restores have kept, as `status` lists them')
     .argument('<database...>', 'their names')
     .action(act(runRemoveLeftoverDatabases));
 }
@@ -20,7 +20,7 @@ async function runRemoveLeftoverDatabases(
   databases: readonly string[],
 ): Promise<CommandResult> {
   const ctx = await loadContext(cli);
-  warnOfIgnoredOptions(ctx, { vault }, 'the config’s vault says what restores have left');
+  warnOfIgnoredOptions(ctx, { vault }, 'the config’s vault lists the databases that restores have kept');
   const result = await dropNamedLeftoverDatabases(ctx, { databases });
   return { exit: 0, code: 'REMOVED', data: result, schema: RemoveJson, text: formatRemovedDatabases(result) };
 }

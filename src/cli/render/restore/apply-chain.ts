@@ -6,7 +6,7 @@ import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts'
 
 export const formatChainRestoreDryRun = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
   `The history of ${plan.node} is valid up to ${plan.set}, and its client is installed. Nothing was changed.`,
-  `A restore would import ${formatCount(plan.files.length, 'file')}, blocks 0 to ${plan.head.number}, into ${datadir}. Their bytes were not read yet.`,
+  `A restore would import ${formatCount(plan.files.length, 'file')}, blocks 0 to ${plan.head.number}, into ${datadir}. The files are verified during the restore.`,
   ...formatComparedNodesAndCopies(survivors),
 ];
 
@@ -43,6 +43,6 @@ export function formatComparedNodesAndCopies(survivors: readonly Survivor[]): st
 }
 
 export const formatNodeStartCommands = (start: ChainRestorePlan['start']): string[] => [
-  ...formatCommandSectionIfAny('If the network still makes blocks:', start?.join ?? []),
-  ...formatCommandSectionIfAny('If the network stands still or is lost:', start?.network ?? []),
+  ...formatCommandSectionIfAny('If the network still produces blocks:', start?.join ?? []),
+  ...formatCommandSectionIfAny('If the network has halted or is lost:', start?.network ?? []),
 ];

@@ -31,7 +31,7 @@ export function formatDatabaseRestoreDryRun({
         ? ['    with --identity this also shows what would be left out']
         : formatOmittedObjectsWithSql(leftOut)),
     ]),
-    isUnused ? 'The databases have no connections.' : 'Stop these connections before you apply the plan.',
+    isUnused ? 'No program is connected to the databases.' : 'Stop these connections before you apply the plan.',
   ];
 }
 
@@ -152,7 +152,7 @@ const PREVIEWED_OUTCOMES = {
 
 export const formatUndoDryRun = ({ plan, copies, databases }: UndoPreviewed): string[] => [
   copies.length === 0 && databases.every(({ outcome }) => outcome === 'untouched')
-    ? `There is nothing to undo of the restore from ${plan.set}.`
+    ? `There is nothing to undo for the restore from ${plan.set}.`
     : `The restore from ${plan.set} can be undone. Nothing has been changed.`,
   ...copies.map(
     ({ component, identifier, old }) => `  ${component}: will go back to ${old}, in place of ${identifier}`,
@@ -173,7 +173,7 @@ export function renderUndoneDatabases(
   const others = partOf === undefined ? 'the later restores of other nodes' : `every other restore of ${partOf}`;
   return [
     undone.every(({ outcome }) => outcome === 'untouched')
-      ? `There is nothing to undo of the restore from ${set}.`
+      ? `There is nothing to undo for the restore from ${set}.`
       : `The restore from ${set} is undone.`,
     ...undone.map(({ component, outcome, keptAs }) => {
       const kept = keptAs === null ? '' : `; the restored one is kept as ${keptAs}`;

@@ -24,7 +24,7 @@ export const renderRestoredNode = ({ status, plan, components, fence, statement 
     `  ${component}, into the node at ${at}:`,
     ...formatTable(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
   ]),
-  ...formatBulletSectionIfAny('Only the new node may send:', [
+  ...formatBulletSectionIfAny('Only the new node may send transactions:', [
     ...fence.seen,
     ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
   ]),

@@ -46,7 +46,7 @@ export function renderRestoredRds(result: RdsRestored): string[] {
           'the config, and run this again from inside the network: it finds the restored databases and reads them.',
         ];
   return [
-    `${node} is restored ${to === undefined ? `from ${set}` : `to ${to}`}, beside the old instances, which have not changed.`,
+    `${node} is restored ${to === undefined ? `from ${set}` : `to ${to}`}, next to the old instances, which have not changed.`,
     ...checkLines,
     ...formatBulletSectionIfAny(
       'Switch the node to these endpoints, and name their databases in the config:',
@@ -54,7 +54,7 @@ export function renderRestoredRds(result: RdsRestored): string[] {
         return `${component}: ${host}:${port} (${identifier}, in place of ${old})`;
       }),
     ),
-    isRecorded ? 'Backups of the old ones are refused.' : 'Nothing refuses backups of the old ones: keep them stopped.',
+    isRecorded ? 'Backups of the old ones are refused.' : 'Backups of the old ones are not blocked: keep them stopped.',
     ...DEPLOY_LINES[result.deploy],
     ...formatBulletSectionIfAny('Settings that did not come back:', result.dropped),
     ...formatBulletSectionIfAny('It loses:', loses),

@@ -14,22 +14,22 @@ export function formatCatchUp({ vault, dryRun, copies, ownBackups }: Result): st
 
 const STATES = {
   'nothing-new': 'has nothing that this vault lacks',
-  empty: 'is empty, not mounted, or may not be read',
-  newer: 'is newer',
-  'old-branch': 'had this vault’s own backups, and now follows it',
+  empty: 'is empty, not mounted, or not readable',
+  newer: 'has newer data',
+  'old-branch': 'had the backups that were set aside, and now matches this vault',
   failed: 'was not used',
 } as const;
 
 function formatCopy(copy: Result['copies'][number], dryRun: boolean): string[] {
   const { url, state, logs, objects, fork, setAside, damage, error } = copy;
-  const [take, move] = dryRun ? ['would take', 'would set aside'] : ['took', 'set aside'];
+  const [take, move] = dryRun ? ['would copy', 'would set aside'] : ['copied', 'set aside'];
   const details = [
     ...logs.map(({ node, common, taken, own }) => {
-      const forked = own === 0 ? '' : `, and ${move} ${own} of its own`;
+      const forked = own === 0 ? '' : `, and ${move} ${own} that only this vault has`;
       return `${node}: ${take} ${formatCount(taken, 'backup')} after number ${common}${forked}`;
     }),
-    ...(objects === 0 ? [] : [`${take} ${formatCount(objects, 'object')} in all`]),
-    ...setAside.map((folder) => `${move} own records of ${folder}: repeat these changes or tests`),
+    ...(objects === 0 ? [] : [`${take} ${formatCount(objects, 'file')} in total`]),
+    ...setAside.map((folder) => `${move} this vault’s records in ${folder}: repeat these changes or tests`),
     ...(fork === undefined ? [] : [`everything that was set aside is kept in ${fork}`]),
     ...damage.map((text) => `damaged: ${text}`),
     ...(error === undefined ? [] : [`${error.name}: ${error.message}`, error.remedy]),

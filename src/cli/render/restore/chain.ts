@@ -12,7 +12,7 @@ export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanRe
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const more = steps.length - MAX_STEPS;
   return [
-    `Restore of the chain ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)}), by ${plan.client}`,
+    `Plan to restore the chain ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)}), by ${plan.client}`,
     ...formatTable([
       ['  vault', plan.vault],
       ['  manifest', plan.manifest],

@@ -5,8 +5,8 @@ export function formatChainCheck({ status, block, nodes }: ChainCheck, { saved }
   const verdicts = {
     fits: `All checked nodes have block ${block}, on one branch.`,
     forked: 'Stop: the nodes are on different branches.',
-    behind: `Not yet: not all nodes show block ${block}. Make no blocks and send nothing.`,
-    'not-compared': 'Unknown: not all nodes answer. Make no blocks and send nothing.',
+    behind: `Not yet: not all nodes show block ${block}. Do not produce blocks or send transactions.`,
+    'not-compared': 'Unknown: not all nodes answer. Do not produce blocks or send transactions.',
   };
   const remedies = {
     'other-branch':

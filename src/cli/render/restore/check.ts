@@ -34,7 +34,7 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
 
 /** Formats a progress line: the ledger time that a source has reached, and the time it must pass to end the wait. */
 export function formatWaitProgress({ source, reached, needed, isOver }: WaitProgress): string {
-  if (reached <= 0n) return `not yet: ${source} has shown no time`;
+  if (reached <= 0n) return `not yet: ${source} has not reported a time`;
   const times = `${formatIsoMicroseconds(reached) ?? reached}, needs more than ${formatIsoMicroseconds(needed) ?? needed}`;
   return `${isOver ? 'done' : 'not yet'}: ${source} is at ${times}`;
 }

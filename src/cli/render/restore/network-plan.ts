@@ -30,14 +30,14 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
     ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
     ...formatRejectedChoices(parts),
     ...formatBulletSectionIfAny(
-      'No backup fits for these. What remains:',
+      'No backup of these is consistent with the rest. What you can do instead:',
       repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${how}`),
     ),
     ...(folder === null
-      ? ['', 'Nothing was written. To restore the others all the same, add --with-repairs.']
+      ? ['', 'Nothing was written. To restore the others anyway, add --with-repairs.']
       : [
           ...formatBulletSectionIfAny(OTHER_NODES_TITLE, listOtherNodeCautionTexts(plan)),
-          ...formatCommandSectionIfAny('First, stop the nodes that go back:', stop),
+          ...formatCommandSectionIfAny('First, stop the nodes that will be restored:', stop),
           ...formatForeseenFixCommands(foreseen, 'before'),
           ...(approvals.length === 0 ? [] : ['', `${APPROVAL_TITLE}:`, ...approvals.map((run) => `  ${run}`)]),
           ...formatCommandSectionIfAny('Then restore each server into a new folder:', servers?.restore ?? []),
@@ -57,16 +57,16 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
           ...formatCommandSectionIfAny('Then start them, in this order:', start),
           ...formatCommandSectionIfAny('When they run, make new base backups:', servers?.backup ?? []),
           ...formatBulletSectionIfAny('And afterwards:', describeCautionsAndWaits(plan)),
-          ...(waits.length === 0 ? [] : ['`restore check` shows how far these waits are.']),
+          ...(waits.length === 0 ? [] : ['`restore check` shows when these waits are over.']),
           ...formatBulletSectionIfAny('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
           '',
-          `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
+          `Written to ${folder}, with all these steps in runbook.md. Nothing has been changed.`,
         ]),
   ];
 }
 
 export const formatPgBackRestRestorePlan = ({ plan, folder }: NetworkPlanResult): string[] => [
-  `Restore of ${plan.network} by the logs that pgBackRest has archived`,
+  `Plan to restore ${plan.network} by the logs that pgBackRest has archived`,
   ...formatTable(plan.parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
   ...formatBulletSectionIfAny('This is lost:', plan.loses),
   ...formatBulletSectionIfAny('Before you begin:', plan.cautions.map(describeCaution)),
@@ -76,7 +76,7 @@ export const formatPgBackRestRestorePlan = ({ plan, folder }: NetworkPlanResult)
   ...formatBulletSectionIfAny('And afterwards:', plan.waits.map(describeWait)),
   ...formatBulletSectionIfAny('If something goes wrong:', SERVER_TROUBLESHOOTING),
   '',
-  `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
+  `Written to ${folder}, with all these steps in runbook.md. Nothing has been changed.`,
 ];
 
 function describeRejectedRestorePoint(choice: PlannedPart['rejected'][number]['choice']): string {

@@ -25,10 +25,13 @@ export function formatNodePlan(result: NodePlanResult): string[] {
   const hasVolumes = components.some(({ target }) => target.kind === 'volume');
   const titles = TITLES[hasVolumes ? 'volumes' : hasDatabaseDumpsOrSnapshots(plan) ? 'stopped' : 'running'];
   const at = findEarliestRestorePoint(plan);
+  const duration = drill
+    ? `${formatMilliseconds(drill.rtoMilliseconds)} in the restore test of ${drill.set} at ${drill.endedAt}`
+    : undefined;
   return [
     at === undefined
-      ? `Restore of ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`
-      : `Restore of ${plan.node} to ${at} (${formatTimeAgo(at, now)}), by transaction logs`,
+      ? `Plan to restore ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`
+      : `Plan to restore ${plan.node} to ${at} (${formatTimeAgo(at, now)}), by transaction logs`,
     ...formatTable([
       ['  vault', plan.vault],
       ...(at === undefined
@@ -37,28 +40,21 @@ export function formatNodePlan(result: NodePlanResult): string[] {
             ['  files', full ? 'verified' : 'verified during the restore'],
           ]
         : [['  settings', `of the databases: from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
-      ['  restore by', until],
-      ...(drill
-        ? [
-            [
-              '  takes',
-              `${formatMilliseconds(drill.rtoMilliseconds)} in the restore test of ${drill.set} at ${drill.endedAt}`,
-            ],
-          ]
-        : []),
+      ['  usable until', until],
+      ...(duration === undefined ? [] : [['  duration', duration]]),
       ...(drill && components.some(({ target }) => target.kind === 'node')
-        ? [['', 'that is for reading the backup: a restore test touches no node, whose import can take hours']]
+        ? [['', 'that is only for reading the backup: a restore test touches no node, whose import can take hours']]
         : []),
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
       ...passedOver.map(({ id, why }) => ['  skipped', `${id}: ${why.join('; ')}`]),
     ]),
     '',
-    'It brings back:',
+    'It restores:',
     ...components.flatMap(({ component, target, notes = [] }) => [
       `  - ${component}: ${describeTarget(target, names.get(component))}`,
       ...notes.map((note) => `    ${note}`),
     ]),
-    ...formatBulletSectionIfAny('Comes back by itself:', returns),
+    ...formatBulletSectionIfAny('The node recovers these by itself:', returns),
     ...formatBulletSectionIfAny('It loses:', loses),
     ...formatBulletSectionIfAny(formatForkWarning(plan), conflicts),
     ...formatBulletSectionIfAny(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
@@ -89,7 +85,7 @@ const TITLES = {
     preview: 'To check it against the databases',
   },
   volumes: {
-    before: 'First, stop the node, and bring back the files of its databases:',
+    before: 'First, stop the node, and restore the files of its databases:',
     apply: 'Then, while PostgreSQL runs without the node. This verifies what the databases have:',
     after: 'Then start it:',
     preview: 'To check it against the databases',

@@ -7,14 +7,20 @@ export function formatRestoredUsers(result: RestoredUsers, now: Date): string[] 
   const { missing, created, failed, byHand, differs, dryRun } = result;
   const lines = formatMissingCreatableResources(missing);
   return [
-    `${result.set}, taken ${formatTimeAgo(result.capturedAt, now)}, compared with ${result.ledgerApi}`,
-    ...(lines.length + byHand.length === 0 ? ['No user, right, party or identity provider is missing.'] : []),
+    describeOutcome(result, lines.length),
+    `Compared ${result.ledgerApi} with the backup ${result.set}, taken ${formatTimeAgo(result.capturedAt, now)}.`,
     ...(dryRun ? formatTruncatedList('Missing:', lines) : formatTruncatedList('Created:', created)),
     ...formatTruncatedList('Failed:', failed),
-    ...formatTruncatedList('Left for you:', byHand),
-    ...formatTruncatedList('There, but not as in the backup. Nothing of this was changed:', differs),
+    ...formatTruncatedList('To do by hand:', byHand),
+    ...formatTruncatedList('These differ from the backup, and were not changed:', differs),
     ...(dryRun && lines.length > 0 ? ['', 'To create what is missing, run this again without --dry-run.'] : []),
   ];
+}
+
+function describeOutcome({ created, failed, byHand, dryRun }: RestoredUsers, missing: number): string {
+  if (missing + byHand.length === 0) return 'No user, right, party or identity provider is missing.';
+  if (dryRun) return `Dry run: ${missing} to create, ${byHand.length} to do by hand. Nothing was changed.`;
+  return `Users, rights and parties: ${created.length} created, ${failed.length} failed, ${byHand.length} to do by hand.`;
 }
 
 const MAX_LISTED = 50;

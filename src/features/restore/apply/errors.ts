@@ -14,7 +14,7 @@ export const FenceMissing = defineError('FenceMissing', 'refused', (node: string
 /** The old node is known to be running. A person's confirmation does not override this. */
 export const OldNodeActive = defineError('OldNodeActive', 'refused', (node: string, seen: readonly string[]) => [
   `another node can still act with the keys of ${node}, so that two could spend the same assets: ${seen.join('; ')}`,
-  'Stop it, see that nothing starts it again, and wait a minute. Then run this again. Nothing was restored.',
+  'Stop it, make sure that nothing starts it again, and wait a minute. Then run this again. Nothing was restored.',
 ]);
 
 /** Something has changed since the plan was made. */
@@ -51,7 +51,7 @@ export const NotTheOwner = defineError(
   'refused',
   (database: string, { owner, user, allow = '' }: Ownership) => [
     `database ${database} belongs to ${owner}, and ${user} may not act as ${owner}`,
-    `Name a superuser as \`superuser\` beside \`url\` in the configuration, or let one run this on the server: ${allow} Then run this again. Nothing was changed.`,
+    `Name a superuser as \`superuser\` next to \`url\` in the config, or have one run this on the server: ${allow} Then run this again. Nothing was changed.`,
   ],
 );
 
@@ -61,7 +61,7 @@ export const ForeignSubscription = defineError(
   'refused',
   (database: string, { subscription, owner }: { readonly subscription: string; readonly owner: string }) => [
     `database ${database} was not removed: it has the subscription ${subscription} of ${owner}`,
-    'Name a superuser as `superuser` beside `url` in the configuration, then run this again. Nothing was removed.',
+    'Name a superuser as `superuser` next to `url` in the config, then run this again. Nothing was removed.',
   ],
 );
 

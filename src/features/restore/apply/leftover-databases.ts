@@ -85,7 +85,7 @@ export async function dropLeftoverDatabases(
   const all = await listLeftoverDatabases(node, sources, options);
   for (const name of databaseNames) {
     const leftover = all.find(({ database }) => database === name);
-    if (leftover === undefined) throw new NotLeftOver(name, 'no restore of this node has left it');
+    if (leftover === undefined) throw new NotLeftOver(name, 'it is not left over from a restore of this node');
     if (!leftover.removable) throw new NotLeftOver(name, leftover.when);
   }
   const removed = all.filter(({ database }) => databaseNames.includes(database));

@@ -25,7 +25,7 @@ export async function assertTargetNotForeignDatabase(
   if (facts === undefined) return;
   const now = positions.read(component.role, facts);
   const remedy =
-    'Correct its URL in the configuration, and make a new plan. If the node really has changed, rename this database first. Nothing was changed.';
+    'Correct its URL in the config, and make a new plan. If the node really has changed, rename this database first. Nothing was changed.';
   const identity = captured?.status === 'known' ? captured.identity : null;
   if (now.status === 'known' && now.identity !== null && identity !== null && now.identity !== identity) {
     const why = `database ${target.database} belongs to ${now.identity}, but the backed-up ${component.component} to ${identity}`;

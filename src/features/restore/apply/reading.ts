@@ -33,7 +33,7 @@ export const getAttestedPositions = (end: EndReceipt | undefined): Attested => (
 export function describePositionMismatch(reading: Reading | undefined, { attested, attestedAfter }: Attested) {
   if (attested && reading && matchesCapturedPositions(attested, attestedAfter, reading)) return undefined;
   const when = attestedAfter ? `before its backup, and ${formatReading(attestedAfter)} after it` : 'in the backup';
-  return `it says ${formatReading(reading)}, and said ${formatReading(attested)} ${when}`;
+  return `its position is ${formatReading(reading)}, but was ${formatReading(attested)} ${when}`;
 }
 
 /** The reading of a restored database. Throws `RestoredDiffers` if it is certainly not a database of that role. */

@@ -6,7 +6,7 @@ import type { RestoreProtocol } from './reading.ts';
 /** Throws `SetNotSound` if a set has expired or has violations. Findings of the level `unknown` pass. */
 export function assertValidSet(set: VerifiedSet): void {
   const { report } = set;
-  if (report.expired) throw new SetNotSound(report.set, ['retention has removed what it held']);
+  if (report.expired) throw new SetNotSound(report.set, ['retention has removed its files']);
   assertKnownSigner(`backup ${report.set}`, report.findings);
   const violations = listFindingTexts(set, 'violation');
   if (violations.length > 0) throw new SetNotSound(report.set, violations);

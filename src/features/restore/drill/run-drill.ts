@@ -108,7 +108,7 @@ async function runSetDrill(
   const { client, binary, genesis } = request;
   warnOfIgnoredOptions(ctx, { client, binary, genesis }, `${node} is not a chain`);
   if (start !== undefined) {
-    const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
+    const message = `--start runs the node with the real keys of ${node}: it must not reach the live network`;
     ctx.report({ type: 'warning', message });
   }
   const drillChosenSet = (chosen: number = seq, readSnapshot?: DrillOptions['readSnapshot']) =>

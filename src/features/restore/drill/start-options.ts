@@ -19,7 +19,7 @@ export function resolveStartOptions(
 ): StartOptions | undefined {
   if (start === undefined) {
     if (healthy === undefined && stay === undefined) return undefined;
-    throw new UsageError('--healthy and --stay are about what --start starts', 'Add --start COMMAND.');
+    throw new UsageError('--healthy and --stay need --start', 'Add --start COMMAND.');
   }
   if (stay !== undefined && healthy === undefined) {
     throw new UsageError(
@@ -34,7 +34,7 @@ export function resolveStartOptions(
     );
   }
   const seconds = Seconds.safeParse(stay ?? '60 seconds');
-  if (!seconds.success) throw new UsageError(`--stay ${stay} is not a time`, 'Write it as 90 seconds or 5 minutes.');
+  if (!seconds.success) throw new UsageError(`--stay ${stay} is not a duration`, 'Write it as 90 seconds.');
   // Throws for an invalid config: its secrets are unknown then, so `childEnv` would pass them to the command.
   ctx.findConfig();
   return {

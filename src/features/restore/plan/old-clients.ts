@@ -66,5 +66,5 @@ export function assertNoWriters(replacedInstances: readonly ReplacedInstanceClie
 /** One message for each instance whose clients are unknown. */
 export const describeFailedClientQueries = (replacedInstances: readonly ReplacedInstanceClients[]): string[] =>
   replacedInstances.flatMap(({ instance, unknown }) =>
-    unknown === undefined ? [] : [`nobody can say who is connected to the old ${instance}: ${unknown}`],
+    unknown === undefined ? [] : [`it is not known who is connected to the old ${instance}: ${unknown}`],
   );

@@ -53,5 +53,5 @@ export function assertSupportedRequest(
   const fields = Object.entries({ ...request, ...access }).filter(([key]) => UNSUPPORTED[kind].includes(key));
   const other =
     kind === 'network' ? '--lost, which chooses the backups of all nodes' : '--at, which restores by transaction logs';
-  refuseOptions(Object.fromEntries(fields), `does not go with ${other}`, 'Leave one of them out.');
+  refuseOptions(Object.fromEntries(fields), `cannot be used with ${other}`, 'Leave one of them out.');
 }

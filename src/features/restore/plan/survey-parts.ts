@@ -32,7 +32,7 @@ import {
 /** A component that survives cannot be compared with what would be restored. */
 export const PositionUnread = defineError('PositionUnread', 'unknown', (part: string, why: string) => [
   `${part} survives, but its position cannot be read: ${why}`,
-  `Let its database answer, or name it with --lost if it is lost too.`,
+  `Make its database reachable, or name it with --lost if it is lost too.`,
 ]);
 
 /** The input for choosing a state for each part. */

@@ -32,7 +32,7 @@ describe('restore plan --at', () => {
   test('`restore plan --at latest` targets a minute earlier for the app than for its participant', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
-    expect(stdout).toContain(`Restore of bank to ${formatIsoSeconds(latest - 60_000)}`);
+    expect(stdout).toContain(`Plan to restore bank to ${formatIsoSeconds(latest - 60_000)}`);
     const { components } = JSON.parse(await readFile(join(network.folder, 'restore-bank-log.json'), 'utf8'));
     expect(components).toMatchObject([
       { component: 'app', target: { log: { source: 'db-app', to: formatIsoSeconds(latest - 60_000) } } },

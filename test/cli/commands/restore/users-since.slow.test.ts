@@ -59,7 +59,7 @@ test('a participant’s restore plan lists the users added since the backup, eve
   await backup('users');
   await backup('validator-1');
   expect(await planned('unknown.json')).toContainEqual(
-    expect.stringMatching(/^Nobody knows which users were added since the backup: .* \(users\/1\)\.$/),
+    expect.stringMatching(/^It is not known which users were added since the backup: .* \(users\/1\)\.$/),
   );
   await backup('users');
   expect(await planned('none.json')).toContainEqual(

@@ -107,11 +107,17 @@ describe('planRestore', () => {
   });
 
   test.each([
-    [{ lost: ['bank'], set: '1' }, '--set does not go with --lost'],
-    [{ at: 'latest', to: NOW }, '--to does not go with --at'],
+    [{ lost: ['bank'], set: '1' }, '--set cannot be used with --lost'],
+    [{ at: 'latest', to: NOW }, '--to cannot be used with --at'],
     [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a backup of shop, not of bank'],
   ])('planRestore rejects the invalid options %j', async (request, message) => {
     await expect(plan(await loadContext(), request)).rejects.toThrow(message);
+  });
+
+  test('a plan folder inside a missing folder is refused with the advice to create that folder', async () => {
+    await expect(plan(await loadContext(), { lost: ['bank'], out: 'missing/plans' })).rejects.toMatchObject({
+      remedy: expect.stringMatching(/^Create the folder above it/),
+    });
   });
 });
 

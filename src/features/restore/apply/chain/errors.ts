@@ -28,7 +28,7 @@ export const ImportRefused = defineError('ImportRefused', 'violation', (blocks: 
 
 /** The imported chain does not end with the last block of the history. */
 export const RestoredChainDiffers = defineError('RestoredChainDiffers', 'violation', (why: string) => [
-  `the restored chain differs from the history: ${why}`,
+  `the restored chain differs from the backup: ${why}`,
   'Read what the client said during the import. Do not start the node with this data directory.',
 ]);
 
@@ -44,7 +44,7 @@ export const RestoreConflict = defineError('RestoreConflict', 'refused', (confli
     [...new Set(conflicts.map((each) => each[field]))].join(separator);
   return [
     `${joinDistinctValues('why', '; ')}; nothing was restored`,
-    `${joinDistinctValues('remedy', ' ')} To restore in spite of this: --accept ${joinDistinctValues('hazard', ' ')}.`,
+    `${joinDistinctValues('remedy', ' ')} To restore anyway: --accept ${joinDistinctValues('hazard', ' ')}.`,
   ];
 });
 

@@ -14,7 +14,7 @@ export const ApprovalMissing = defineError(
   'refused',
   (node: string, requiredPeople: number, approvers: readonly string[]) => [
     `a restore of ${node} needs ${requiredPeople} people, and ${approvers.length === 0 ? 'nobody else' : `only ${approvers.join(', ')}`} has approved this plan`,
-    'Let another person look at the plan, and run `ledgerhold restore approve PLAN` under their own user name. An approval ends after 24 hours.',
+    'Have another person review the plan, and run `ledgerhold restore approve PLAN` under their own user name. An approval expires after 24 hours.',
   ],
 );
 

@@ -70,8 +70,8 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
 }
 
 const PARTIAL_STATES: Readonly<Record<PartialDatabase['state'], string>> = {
-  partial: 'half restored, beside the one in use',
-  complete: 'restored, beside the one in use',
+  partial: 'half restored, next to the database in use',
+  complete: 'restored, next to the database in use',
   'in-place': 'in place',
 };
 

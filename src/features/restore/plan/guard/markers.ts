@@ -30,7 +30,7 @@ export async function blockBackupsForNetworkRestore(
 ): Promise<void> {
   const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
-  await warnOnFailure(ctx, 'backups of the nodes that go back are not refused, so keep them stopped', async () => {
+  await warnOnFailure(ctx, 'backups of the nodes to restore are not blocked, so keep them stopped', async () => {
     const digest = computePlanDigest(plan);
     const last = (await readRestoreLog(vault, plan.node)).findLast(
       (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
@@ -40,7 +40,7 @@ export async function blockBackupsForNetworkRestore(
     if (network === undefined) {
       ctx.report({
         type: 'warning',
-        message: `its ${plan.partOf} is not beside ${nodePlanFile}, so only the backups of ${plan.node} are refused from now on`,
+        message: `its ${plan.partOf} is not next to ${nodePlanFile}, so only the backups of ${plan.node} are refused from now on`,
       });
     }
     const nodes = network === undefined ? [plan.node] : listRolledBackParts(network).map(({ node }) => node);
@@ -111,7 +111,7 @@ async function recordRestoreEndedForNodes(
     const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);
     if (unfinished === undefined || !shouldEndRestore(unfinished.planned ?? unfinished.at)) continue;
     await appendSignedBackupGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
-    ctx.report({ type: 'progress', message: `${node}: the restore has ended, and no longer refuses its backups` });
+    ctx.report({ type: 'progress', message: `${node}: the restore has ended, so its backups can run again` });
   }
 }
 

@@ -22,7 +22,7 @@ import { listRdsTargets } from '../../apply/snapshots.ts';
 import type { ConfiguredPart } from '../parts.ts';
 import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
-const UNGUARDED = 'runs do not refuse the replaced databases';
+const UNGUARDED = 'backups of the replaced databases are not blocked';
 const MOVING_ACTS = ['restored', 'undone', 'moved'];
 
 /**

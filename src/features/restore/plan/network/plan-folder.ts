@@ -8,6 +8,7 @@ import type { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { getWriteRemedy } from '../../../../io/file-errors.ts';
 import type { CommandOptions, Context } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
@@ -96,7 +97,7 @@ export const getDefaultPlanFolder = ({ config }: Context, now: Date): string =>
 /** Rejects with `UsageError` if the path is taken. */
 export async function assertFolderAbsent(ctx: Context, folder: string): Promise<void> {
   const found = await lstat(ctx.resolvePath(folder)).catch(() => undefined);
-  if (found !== undefined) throw createFolderError(folder, EXISTS);
+  if (found !== undefined) throw createFolderExistsError(folder);
 }
 
 /** Creates the folder with `network.json`, the nodes' plans and the runbook. Removes it again if a write fails. */
@@ -107,7 +108,9 @@ export async function writePlanFolder(
   restores: readonly NodeRestore[] = [],
 ): Promise<void> {
   await mkdir(path, { mode: 0o700 }).catch((cause: unknown) => {
-    throw createFolderError(path, getErrorCode(cause) === 'EEXIST' ? EXISTS : 'cannot be created', { cause });
+    if (getErrorCode(cause) === 'EEXIST') throw createFolderExistsError(path);
+    const remedy = getWriteRemedy(cause, 'Create the folder above it, or name another one with --out.');
+    throw new UsageError(`the folder ${path} cannot be created`, remedy, { cause });
   });
   try {
     for (const restore of restores) await writePlan(join(path, restore.entry.file), restore.plan);
@@ -119,7 +122,5 @@ export async function writePlanFolder(
   }
 }
 
-const EXISTS = 'exists; it was left as it is';
-
-const createFolderError = (folder: string, why: string, options?: ErrorOptions): UsageError =>
-  new UsageError(`the folder ${folder} ${why}`, 'Name another one with --out.', options);
+const createFolderExistsError = (folder: string): UsageError =>
+  new UsageError(`the folder ${folder} exists; it was left as it is`, 'Name another one with --out.');

@@ -33,7 +33,7 @@ export async function findChangesSinceBackup(
     const remedy = keys.every((key) => stored.keys?.includes(key))
       ? `${formatSetId(node, newest.seq)} has ${keys.length === 1 ? 'it' : 'them'}`
       : `If its databases are intact, run \`ledgerhold backup --node ${node}\` first, and plan again`;
-    const warning = `${formatSetId(node, seq)} lacks keys that ${component} has got since: ${keys.join(', ')}. Without an announced encryption key the node never catches up, and with only revoked keys it cannot sign. ${remedy}.`;
+    const warning = `${formatSetId(node, seq)} lacks keys that ${component} has added since: ${keys.join(', ')}. Without an announced encryption key the node never catches up, and with only revoked keys it cannot sign. ${remedy}.`;
     return { component, role, changes, warning: keys.length === 0 ? undefined : warning };
   });
 }

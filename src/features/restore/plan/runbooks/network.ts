@@ -42,7 +42,7 @@ export function formatNetworkRunbook(plan: NetworkPlan): string[] {
         `- ${text}`,
       ]),
     ),
-    ...formatSection('1. Stop the nodes that go back', stop.flatMap(formatStep)),
+    ...formatSection('1. Stop the nodes that will be restored', stop.flatMap(formatStep)),
     ...formatSection('2. Restore', [
       ...formatPreflightSql(plan, 'before'),
       ...(servers === undefined ? [] : [...servers.restore.flatMap(formatStep), '']),

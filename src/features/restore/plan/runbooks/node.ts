@@ -137,7 +137,7 @@ const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
 function formatDrillTimes(drill: DrillRecord | undefined): string[] {
   if (drill === undefined)
     return [
-      'No restore test has passed yet, so nobody knows. `ledgerhold restore test` measures it, and changes nothing.',
+      'No restore test has passed yet, so the time is not known. `ledgerhold restore test` measures it, and changes nothing.',
     ];
   const { set, endedAt, steps, rtoMilliseconds } = drill;
   return [

@@ -12,7 +12,7 @@ export const listServerRestoreSections = ({
   start,
   outside,
 }: NetworkPlan): (readonly [string, readonly Command[]])[] => [
-  ['Stop the nodes that go back', stop],
+  ['Stop the nodes that will be restored', stop],
   ['Restore each server into a new folder', servers?.restore ?? []],
   ['Compare all positions, before any node starts', [{ run: check, why: 'it must say that no component is ahead' }]],
   ['Let the servers archive again', servers?.archive ?? []],

@@ -16,7 +16,7 @@ export const formatForkWarning = ({ node }: RestorePlan): string =>
 export const PREFLIGHT_TITLES = {
   before: 'Run this on the server first, as a superuser:',
   after:
-    'Left out unless the configuration has `superuser` beside `url`. A superuser can also run it in the restored database:',
+    'Left out unless the config has `superuser` next to `url`. A superuser can also run it in the restored database:',
 };
 
 export function describeTarget(target: Target, currentDatabaseNames: CurrentNames | undefined): string {
@@ -42,7 +42,7 @@ export function describeTarget(target: Target, currentDatabaseNames: CurrentName
 
 type PlannedPart = NetworkPlan['parts'][number];
 
-export const OUTSIDE_MEMBERS_TITLE = 'See to the members that are not in the config';
+export const OUTSIDE_MEMBERS_TITLE = 'Check the members that are not in the config';
 
 export const describeStepsForOutsideMembers = ({
   outside = [],

@@ -39,7 +39,7 @@ export async function describeUsersAddedSinceSet(
   } catch (error) {
     // Report an expected error as text instead of failing the plan: a restore does not need the list of added users.
     if (!(error instanceof LedgerholdError)) throw error;
-    return [`Nobody knows which users were added since the backup: ${error.message}`];
+    return [`It is not known which users were added since the backup: ${error.message}`];
   }
 }
 
@@ -97,7 +97,7 @@ async function describeAddedUsers(
   if (before === undefined) return [fallback];
   if (before.seq === newest.seq) {
     const last = `${newest.sealedAt} (${formatSetId(newest.node, newest.seq)})`;
-    return [`Nobody knows which users were added since the backup: they were last backed up before it, at ${last}.`];
+    return [`It is not known which users were added since the backup: they were last backed up before it, at ${last}.`];
   }
   try {
     const decrypt = await decryption();

@@ -49,7 +49,7 @@ export function buildEbsVolumeReplacementCommands({
   ].join(' ');
   return [
     {
-      run: `# end every program that uses ${old} on ${instance}, and unmount it`,
+      run: `# stop every program that uses ${old} on ${instance}, and unmount it`,
       why: `this volume has ${components.join(' and ')}`,
     },
     ...(key === undefined
