@@ -45,7 +45,7 @@ test('a routine restore test that passed is reported in two lines', () => {
 
 test.each([
   [false, []],
-  [true, ['restore participant: passed in 30 s']],
+  [true, ['restore participant: passed in 30.0 s']],
 ])('with --verbose %s, a slow step of a restore test prints %j', (verbose, expected) => {
   const lines: string[] = [];
   const flags = { config: 'ledgerhold.yaml', json: false, quiet: false, verbose };
