@@ -4,7 +4,8 @@ import { formatTable } from '../../features/shared/format.ts';
 export function formatNotifyTest(tests: readonly ReceiverTest[]): string[] {
   const listReceivers = (wanted: ReceiverTest['status']) =>
     tests.flatMap(({ status, receiver }) => (status === wanted ? receiver : [])).join(', ');
-  const [sent, failed] = [listReceivers('sent'), listReceivers('failed')];
+  const sent = listReceivers('sent');
+  const failed = listReceivers('failed');
   const rows = tests.flatMap(({ status, receiver, reason, error }) => [
     ...(status === 'sent' ? [] : [[status, receiver, error?.message ?? reason ?? '']]),
     ...(error === undefined ? [] : [['', '', `→ ${error.remedy}`]]),
