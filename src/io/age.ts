@@ -194,7 +194,7 @@ export const InvalidRecipient = defineError(
   'usage',
   (
     message: string,
-    remedy = 'Set encryption.recipients to public keys as `age-keygen -y identity.txt` prints them (age1…).',
+    remedy = 'Give encryption.recipients or --recipient public keys as `age-keygen -y identity.txt` prints them (age1…).',
   ) => [message, remedy],
 );
 

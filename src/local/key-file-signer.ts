@@ -97,7 +97,8 @@ export const KeyFileUnusable = defineError(
   (path: string, reason: string, options?: ErrorOptions) => [
     `the signing key file ${path} cannot be used: ${reason}`,
     'Set signing.keyFile to a key made by `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out FILE`. ' +
-      'If an earlier key is lost, name its public key in signing.earlier: earlier backups cannot be verified without it.',
+      'If an earlier key is lost, name its public key in signing.earlier: earlier backups cannot be verified without it. ' +
+      'A restore needs only --public-key FILE.',
     options,
   ],
 );

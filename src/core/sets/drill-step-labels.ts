@@ -2,7 +2,7 @@ const LABELS: ReadonlyMap<string, string> = new Map([
   ['prove the set', 'verify the backup'],
   ['prove the history', 'verify the chain files'],
   ['start a server of its own', 'start a temporary server'],
-  ['check positions and identity', 'check the node’s id and ledger offsets'],
+  ['check positions and identity', 'check the node’s id and recorded state'],
   ['see it stay healthy', 'watch the node’s health'],
 ]);
 
