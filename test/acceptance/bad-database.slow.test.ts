@@ -32,14 +32,14 @@ describeWithPostgres('a database that cannot be dumped', () => {
   test.each<[string, (url: URL) => void, number, string]>([
     ['a server that is down', (url) => Object.assign(url, { port: '1' }), 4, 'DatabaseUnavailable'],
     [
-      'a host that nobody knows',
+      'an unknown host',
       (url) => Object.assign(url, { hostname: 'nowhere.invalid' }),
       4,
       'DatabaseUnavailable',
     ],
     ['a wrong password', (url) => Object.assign(url, { password: 'sentinel-pw' }), 2, 'WrongPassword'],
     ['no password', (url) => Object.assign(url, { password: '' }), 2, 'WrongPassword'],
-    ['a user that the server does not know', (url) => Object.assign(url, { username: 'nobody' }), 2, 'WrongPassword'],
+    ['an unknown user', (url) => Object.assign(url, { username: 'nobody' }), 2, 'WrongPassword'],
     ['a database that is not there', (url) => Object.assign(url, { pathname: '/nowhere' }), 2, 'NoSuchDatabase'],
     ['another program’s database', (url) => Object.assign(url, { pathname: '/postgres' }), 1, 'WrongDatabase'],
   ])('%s fails the backup with a named error, and the next backup succeeds', async (what, change, status, name) => {
@@ -54,22 +54,22 @@ describeWithPostgres('a database that cannot be dumped', () => {
 
   test.each([
     // 300 kB of some 4 MB.
-    ['killed half way', '"$REAL" "$@" | { head -c 300000; kill -KILL $$; }', 'PostgresToolFailed'],
+    ['that is killed halfway', '"$REAL" "$@" | { head -c 300000; kill -KILL $$; }', 'PostgresToolFailed'],
     [
-      'failing at its end',
+      'that fails at the end',
       '"$REAL" "$@"; echo "pg_dump: error: sentinel of a server" >&2; exit 1',
       'PostgresToolFailed',
     ],
-    ['cut though it exits 0', '"$REAL" "$@" | head -c 300000; exit 0', 'DumpCutShort'],
-    ['cut by its last byte though it exits 0', '"$REAL" "$@" | head -c -1; exit 0', 'DumpCutShort'],
+    ['that exits 0 with truncated output', '"$REAL" "$@" | head -c 300000; exit 0', 'DumpCutShort'],
+    ['that exits 0 without its last byte', '"$REAL" "$@" | head -c -1; exit 0', 'DumpCutShort'],
     [
-      'without its middle though it exits 0',
+      'that exits 0 with a gap in its output',
       '"$REAL" "$@" | { head -c 200000; head -c 4096 >/dev/null; cat; }; exit 0',
       'DumpCutShort',
     ],
-    ['empty though it exits 0', '"$REAL" "$@" >/dev/null; exit 0', 'DumpCutShort'],
-    ['some other text though it exits 0', 'echo "-- all is well"; exit 0', 'DumpCutShort'],
-    ['one that cannot be run', 'exec /nowhere/pg_dump', 'PostgresToolFailed'],
+    ['that exits 0 with no output', '"$REAL" "$@" >/dev/null; exit 0', 'DumpCutShort'],
+    ['that exits 0 with unrelated output', 'echo "-- all is well"; exit 0', 'DumpCutShort'],
+    ['that cannot be run', 'exec /nowhere/pg_dump', 'PostgresToolFailed'],
   ])(
     'a pg_dump %s fails the run with exit 4 and stores nothing, and the next run succeeds',
     async (what, script, name) => {

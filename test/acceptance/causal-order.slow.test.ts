@@ -29,7 +29,7 @@ const slots = Array.from({ length: ROUNDS }, (_, n) =>
   new Date(Date.UTC(2026, 0, 1, n)).toISOString().replace('.000', ''),
 );
 
-describeWithPostgres(`${ROUNDS} backups of a validator at work`, () => {
+describeWithPostgres(`${ROUNDS} backups of a validator under load`, () => {
   let network: DemoNetwork;
   let stop: (() => Promise<void>)[] = [];
   let yaml = '';

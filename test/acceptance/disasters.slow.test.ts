@@ -135,7 +135,7 @@ nodes:
       goesBack: allOfIt,
     },
     {
-      name: 'the death of a sequencer’s server at work',
+      name: 'a crash of a busy sequencer’s server',
       lost: ['sync/sequencer'],
       happens: killSequencer,
       goesBack: allOfIt,
@@ -153,14 +153,14 @@ nodes:
       goesBack: { participant: 'older', app: 'older' },
     },
     {
-      name: 'somebody’s restore of a participant alone, which leaves its app ahead',
+      name: 'a participant was restored without its app',
       lost: ['bank/app'],
       copied: 'participant',
       happens: () => setBack('participant'),
       goesBack: { app: 'older' },
     },
     {
-      name: 'the return of a sequencer on an old disk',
+      name: 'a sequencer came back on an old disk',
       lost: ['sync/sequencer'],
       copied: 'sequencer',
       happens: () => setBack('sequencer'),

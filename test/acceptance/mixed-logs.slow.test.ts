@@ -129,5 +129,5 @@ const suite = (): void => {
   );
 };
 
-if (hasBackrest || process.env['CI'] !== undefined) describeWithPostgres('a network in RDS and on own servers', suite);
+if (hasBackrest || process.env['CI'] !== undefined) describeWithPostgres('a network with RDS and self-hosted databases', suite);
 else describe.skip('a network in RDS and on own servers (pgBackRest is not installed)', suite);

@@ -25,14 +25,14 @@ const LAST = 'signs the manifest';
 
 /** How far a run has come. */
 const MOMENTS: readonly (readonly [moment: string, sign: Sign])[] = [
-  ['has claimed the slot', (files, slot) => files.some((file) => file.startsWith(`leases/validator-1/${slot}/`))],
-  ['starts its first capture', has('receipts/identities.start.json')],
+  ['has taken its lock', (files, slot) => files.some((file) => file.startsWith(`leases/validator-1/${slot}/`))],
+  ['starts its first component', has('receipts/identities.start.json')],
   ['has stored the identities', has('identities.json.zst.age')],
   ['has finished the app’s database', has('receipts/validator-app.end.json')],
   ['starts the participant’s dump', has('receipts/participant.start.json')],
   ['is in the midst of the participant’s dump', inTheMidst],
   ['has stored the participant’s dump', has('participant.dump.zst.age')],
-  ['has finished its last capture', has('receipts/participant.end.json')],
+  ['has finished its last component', has('receipts/participant.end.json')],
   [LAST, (files) => files.some((file) => file.endsWith('.sig'))],
 ];
 

@@ -9,18 +9,18 @@ import { describeWithPostgres } from '../support/postgres.ts';
 
 /** Every kind of file in a vault of which sets 1 and 2 have expired; `RUN` is that of set 3, which is kept. */
 const KINDS: readonly (readonly [kind: string, file: string])[] = [
-  ['the format', '^format\\.json$'],
+  ['the format version file', '^format\\.json$'],
   ['a public key', '^keys/[0-9a-f]+\\.pem$'],
-  ['a lease', '^leases/.*/RUN/00000001\\.json$'],
-  ['a start receipt', '/RUN/1/receipts/participant\\.start\\.json$'],
-  ['an end receipt', '/RUN/1/receipts/validator-app\\.end\\.json$'],
+  ['a lock file', '^leases/.*/RUN/00000001\\.json$'],
+  ['a dump’s start record', '/RUN/1/receipts/participant\\.start\\.json$'],
+  ['a dump’s end record', '/RUN/1/receipts/validator-app\\.end\\.json$'],
   ['the identities', '/RUN/1/identities\\.json\\.zst\\.age$'],
   ['a dump', '/RUN/1/participant\\.dump\\.zst\\.age$'],
   ['a manifest', '/manifests/00000002\\.json$'],
   ['a manifest’s signature', '/manifests/00000002-[0-9a-f]+\\.sig$'],
-  ['a tombstone', '/tombstones/00000001\\.json$'],
-  ['a tombstone’s signature', '/tombstones/00000001-[0-9a-f]+\\.sig$'],
-  ['a receipt of an expired backup', '/first/1/receipts/identities\\.end\\.json$'],
+  ['a deletion record', '/tombstones/00000001\\.json$'],
+  ['a deletion record’s signature', '/tombstones/00000001-[0-9a-f]+\\.sig$'],
+  ['an expired backup’s metadata', '/first/1/receipts/identities\\.end\\.json$'],
 ];
 
 describeWithPostgres('an outsider with only a vault and a public key', () => {

@@ -28,7 +28,7 @@ const splitWords = (line: string) =>
       .match(/'[^']*'|\S+/g) ?? []
   ).map((word) => word.replaceAll("'", ''));
 
-describe.each(paths)('ledgerhold %s -h', (path) => {
+describe.each(paths)('the help of `ledgerhold %s`', (path) => {
   test('a command’s help fits 80 columns, lists each option once, and has examples that parse', async () => {
     const { exit, stdout } = await runCli([...splitWords(path), '-h'], { cwd, env: {} });
     expect(exit).toBe(0);

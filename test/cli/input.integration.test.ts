@@ -114,7 +114,7 @@ test('restore plan refuses a missing genesis file, unless the plan is for anothe
   expect((await runCli([...plan, ...elsewhere], { cwd })).exit).toBe(0);
 });
 
-describe('damage in a vault is a violation', () => {
+describe('damage in a vault fails verification', () => {
   const RECORD = 'vault/chain/consortium/records/2026-12-01T06:00:00Z-block-1-64.rlp.zst.json';
   const DRILLS = 'vault/drills/validator-1';
 

@@ -43,11 +43,11 @@ describe('the command line', () => {
   });
 
   test.each([
-    ['no verb', []],
-    ['an unknown verb', ['bakup']],
+    ['no command', []],
+    ['an unknown command', ['bakup']],
     ['an unknown option', ['sets', '--al']],
     ['an option without its value', ['backup', '--slot']],
-    ['a value that is none of the choices', ['backup', '--reason', 'boredom']],
+    ['an invalid choice', ['backup', '--reason', 'boredom']],
     ['a missing argument', ['show']],
     ['an argument too many', ['sets', 'one', 'two']],
   ])('a command line with %s exits with 2 and a usage error', async (_what, args) => {

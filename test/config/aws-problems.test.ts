@@ -53,7 +53,7 @@ test.each([
   ['loopback with vpc', validator('https://localhost/api/validator', { vpc }), ['warn unreachable v']],
   ['dumps that `serve` can make', canton('n', { components: { participant: dumped } }), ['warn elsewhere n']],
   [
-    'a dump beside a snapshot',
+    'a node with both a dump and a snapshot',
     canton('n', { components: { participant: dumped, mediator: { rds: 'm' } } }),
     ['fail elsewhere n'],
   ],

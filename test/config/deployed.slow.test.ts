@@ -30,7 +30,7 @@ test.each([
   ['a database that is not in RDS', [dumped], ''],
   ['two nodes, of which one declares its replication', [canton('p-1'), replicated], ''],
   ['three kinds of nodes, one switched off', [splice('v-1'), multichain, canton('p-1', ', enabled: false')], ''],
-  ['drills of two nodes in RDS', [canton('p-1'), canton('p-2'), dumped], DRILLS],
+  ['restore tests of two nodes in RDS', [canton('p-1'), canton('p-2'), dumped], DRILLS],
   ['a chain alone, with members', [chain('c-1')], MEMBERS],
   [
     'two private networks, two chains, a second vault',
@@ -38,7 +38,7 @@ test.each([
     `${MEMBERS}\n${SECOND}`,
   ],
   ['a second vault with its own retention', [canton('p-1')], SECOND.replace(/ }$/, ', retention: { keepLast: 6 } }')],
-  ['more alarms that page than fit into one rule', many(16), ''],
+  ['more urgent alarms than fit into one rule', many(16), ''],
 ])('the resource counts that plan prints match the CloudFormation template: %s', (_, nodes, more) => {
   const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
   const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);

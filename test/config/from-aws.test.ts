@@ -25,16 +25,16 @@ nodes:
   return node !== undefined && runsOnAws(config, node);
 }
 
-describe('runs of a node', () => {
+describe('whether a node’s backups run on AWS', () => {
   test('backups run on AWS if the node is deployed and fully reachable from there', () => {
     expect(onAws()).toBe(true);
   });
 
   test.each([
-    ['the config says nowhere', { aws: false }],
+    ['the config has no `aws` section', { aws: false }],
     ['a database is reached by its address', { app: '{ postgres: { url: { env: URL } } }' }],
-    ['the secret of its identities is on this machine', { secret: '{ env: SECRET }' }],
-    ['its identities are not served over HTTPS', { url: 'http://localhost:5003' }],
+    ['the login for the node’s identities is on this machine', { secret: '{ env: SECRET }' }],
+    ['the node’s identities are not served over HTTPS', { url: 'http://localhost:5003' }],
   ])('backups run locally if %s', (_, changes) => {
     expect(onAws(changes)).toBe(false);
   });

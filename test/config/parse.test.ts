@@ -71,11 +71,11 @@ describe('a config that is not valid', () => {
     ['an unknown protocol', 'protocol: splice', 'protocol: splise', 'nodes[0].protocol', 'splice'],
     ['a wrong type', 'keepLast: 12', 'keepLast: twelve', 'retention.keepLast', undefined],
     ['a wrong unit', 'every: 4 hours', 'every: 4 moons', 'nodes[0].every', undefined],
-    ['no time zone', 'timeZone: UTC', 'timeZone: Mars/Base', 'timeZone', undefined],
-    ['both of two', '{ folder: ./vault }', '{ folder: ./v, s3: { bucket: abc } }', 'vault', undefined],
-    ['neither of two', '{ keyFile: ./signing-key.pem }', '{}', 'signing', undefined],
+    ['an invalid time zone', 'timeZone: UTC', 'timeZone: Mars/Base', 'timeZone', undefined],
+    ['a vault with two locations', '{ folder: ./vault }', '{ folder: ./v, s3: { bucket: abc } }', 'vault', undefined],
+    ['a signing section without a key', '{ keyFile: ./signing-key.pem }', '{}', 'signing', undefined],
     ['an unknown component', 'validator-app:', 'validator-ap:', 'nodes[0].components.validator-ap', undefined],
-    ['a wrong name', 'name: validator-1', 'name: Validator_1', 'nodes[0].name', undefined],
+    ['an invalid node name', 'name: validator-1', 'name: Validator_1', 'nodes[0].name', undefined],
     [
       'an account as a number',
       '{ folder: ./vault }',
@@ -96,7 +96,7 @@ describe('a config that is not valid', () => {
     expect(problemsOf(text).map(({ path }) => path)).toEqual(['network', 'netwrok', 'nodes[0].protocol']);
   });
 
-  describe('a second vault in S3 beside `aws`', () => {
+  describe('a second vault in S3 for an AWS deployment', () => {
     const aws = "aws: { account: '111111111111', region: eu-central-1 }";
     const withSecond = (s3: string, deployed = aws) => `${splice}\n${deployed}\nsecondVault: { s3: ${s3} }\n`;
 
@@ -172,7 +172,7 @@ describe('a config that is not valid', () => {
 
   test.each([
     [
-      'a secret written in clear',
+      'a plain-text secret',
       '{ unsafe: { user: administrator, audience: https://canton.network.global } }',
       '{ tokenUrl: https://t.example.com, clientId: me, clientSecret: hunter2-sentinel }',
     ],
@@ -198,8 +198,8 @@ describe('a config that is not valid', () => {
   );
 
   test.each([
-    ['no YAML', 'nodes: [1\nb: }'],
-    ['a key twice', 'network: a\nnetwork: b'],
+    ['invalid YAML', 'nodes: [1\nb: }'],
+    ['a duplicate key', 'network: a\nnetwork: b'],
     ['nothing', ''],
     ['an alias without an anchor', 'network: *gone'],
   ])('%s in a config is reported with its position', (_what, text) => {

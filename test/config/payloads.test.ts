@@ -24,7 +24,7 @@ nodes:
 ${second}`,
   );
 
-describe('the payloads beside a chain', () => {
+describe('a chain’s private payloads in the config', () => {
   test('Tessera’s private payloads count as a separate node, backed up whenever its chain is', () => {
     const [payloads, another] = listChainCompanionNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
@@ -45,9 +45,9 @@ describe('the payloads beside a chain', () => {
 
   test.each([
     ['a client that has no Tessera', { client: 'geth' }, 'client quorum'],
-    ['a name too long to be lengthened', { name: 'a'.repeat(17) }, 'at most 16 characters'],
+    ['a chain name too long for the payloads’ suffix', { name: 'a'.repeat(17) }, 'at most 16 characters'],
     [
-      'a deployment on AWS, which does not capture them',
+      'a deployment on AWS, which cannot back them up',
       { more: 'aws: { account: "123456789012", region: eu-central-1 }' },
       'not on AWS',
     ],

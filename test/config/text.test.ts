@@ -32,16 +32,16 @@ function problemsOf(given: string) {
   return [];
 }
 
-describe('a config is read as', () => {
+describe('a config’s text encoding', () => {
   test.each([
     ['UTF-8', Buffer.from(text)],
-    ['UTF-8 with a mark', Buffer.from(`\ufeff${text}`)],
+    ['UTF-8 with a BOM', Buffer.from(`\ufeff${text}`)],
     ['UTF-16, little endian', utf16(text)],
-    ['UTF-16, little endian, with a mark', utf16(`\ufeff${text}`)],
+    ['UTF-16, little endian, with a BOM', utf16(`\ufeff${text}`)],
     ['UTF-16, big endian', utf16(text, true)],
-    ['UTF-16, big endian, with a mark', utf16(`\ufeff${text}`, true)],
-    ['Windows ends its lines', Buffer.from(text.replaceAll('\n', '\r\n'))],
-    ['an old Macintosh ends its lines', Buffer.from(text.replaceAll('\n', '\r'))],
+    ['UTF-16, big endian, with a BOM', utf16(`\ufeff${text}`, true)],
+    ['text with Windows line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
+    ['text with old Macintosh line endings', Buffer.from(text.replaceAll('\n', '\r'))],
   ])('a config file is read as %s', (_what, bytes) => {
     expect(parseConfig('a.yaml', decodeText(bytes))).toEqual(right);
   });
@@ -53,7 +53,7 @@ describe('a config is read as', () => {
   });
 });
 
-describe('one problem is reported, with its position and a fix, for', () => {
+describe('common typing mistakes in a config', () => {
   test('a typographic quote in the config is reported with its position and a fix', () => {
     expect(problemsOf(text.replace('acme', '“acme”'))).toMatchObject([
       { line: 2, column: 10, message: expect.stringMatching(/typographic quote.*write "/) },

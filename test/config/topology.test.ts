@@ -42,12 +42,12 @@ test.each([
     ],
   ],
   [
-    'an app that nobody owns',
+    'an app that reads from an unknown component',
     'app: { reads: participant-2, rds: a }, participant-1: { role: participant, rds: b }',
     [`${at}.app.reads: this node has no component "participant-2". Did you mean "participant-1"?`],
   ],
   [
-    'an app of a mediator',
+    'an app that reads from a mediator',
     'app: { reads: mediator, rds: a }, mediator: { rds: b }',
     [
       `${at}.app.reads: mediator has the role mediator, and is not what this app reads from. Name a component with the role participant`,

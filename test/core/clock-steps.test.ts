@@ -55,7 +55,7 @@ describe('after the clock was a year ahead', () => {
   });
 });
 
-describe('retention of backups made on these days', () => {
+describe('retention with a wrong clock', () => {
   const listKeptDays = (days: readonly number[], now: Date) => {
     const sets = days.map(
       (day, n) =>

@@ -138,7 +138,7 @@ describe('deployed names never collide', () => {
   });
 });
 
-describe('a grant over the snapshots', () => {
+describe('IAM grants on snapshot names', () => {
   const order = { component: ComponentName.parse('b'), slot: Slot.parse('s'), fence: Fence.parse(1) };
 
   test('an IAM grant for one network’s or node’s snapshots covers no other’s', () => {

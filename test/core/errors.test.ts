@@ -8,7 +8,7 @@ const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorO
   options,
 ]);
 
-describe('an error that is defined', () => {
+describe('defineError', () => {
   test('an error from defineError has its name and kind, and takes a message, a remedy and a cause', () => {
     const cause = new Error('below');
     const error = new Plain('it is off', 'Mend it.', { cause });

@@ -16,7 +16,7 @@ const digest = 'a'.repeat(64);
 const run = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };
 const manifest = getManifestKey('validator-1', 7);
 
-describe('an object is locked by its class', () => {
+describe('the Object Lock period for each kind of file', () => {
   test.each([
     FORMAT_KEY,
     getPublicKeyObjectKey(digest),

@@ -110,5 +110,5 @@ function defineTests() {
 }
 
 describeWithPrograms(['helm', 'unshare', 'setpriv'], 'the chart’s pods', () =>
-  describeWithMount('with their user and volumes', () => describeWithPostgres('beside a validator', defineTests)),
+  describeWithMount('with their user and volumes', () => describeWithPostgres('with a running validator', defineTests)),
 );

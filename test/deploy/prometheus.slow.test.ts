@@ -19,7 +19,7 @@ import { pollUntilDefined } from '../support/processes.ts';
 
 const RULES = join(ROOT, 'deploy/helm/monitoring/rules.yaml');
 
-describeWithPrograms(['promtool'], 'the rules', () => {
+describeWithPrograms(['promtool'], 'the Prometheus alert rules', () => {
   /** A case for `promtool test rules`: the alerts that fire, as the values of `ALERTS`, at each of some times. */
   const createCase = (series: Record<string, string>, firing: Record<string, readonly string[]>) => ({
     interval: '1m',
@@ -156,5 +156,5 @@ function defineScrapeTests() {
 }
 
 describeWithPrograms(['prometheus', 'promtool'], 'a Prometheus that scrapes serve', () =>
-  describeWithPostgres('beside a validator', defineScrapeTests),
+  describeWithPostgres('with a running validator', defineScrapeTests),
 );

@@ -12,7 +12,7 @@ import { pollUntilDefined } from '../support/processes.ts';
  * Not shown here: that bytes go from one account to another (members are in the operator's own; four parties on versitygw
  * show it), and that AWS keeps what the emulator is taught of it: conditions of a write, of a copy and of its policy.
  */
-describeWithEmulator('ministack', 'the delivery to members, deployed where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'uploads to members, on an emulator that enforces IAM', (python) => {
   let fixture: DeployedMembers;
   let day = 0;
   const seal = () => fixture.seal(`2026-11-${String(10 + day++)}T00:00:00Z`);

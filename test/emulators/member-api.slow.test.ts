@@ -34,7 +34,7 @@ members:
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 
-describeWithEmulator('ministack', 'the API of members, deployed where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'the members’ API, on an emulator that enforces IAM', (python) => {
   let ministack: Ministack;
   let app: DeployedApp;
 

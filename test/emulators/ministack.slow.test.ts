@@ -17,7 +17,7 @@ import { listVaultKeys, verifyBucketVault, verifyFolderCopy } from '../support/e
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { withholdGrant } from '../support/emulators/withhold-grant.ts';
 
-describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody deploys it', (python) => {
+describeWithEmulator('ministack', 'the CDK app, deployed to the MiniStack emulator', (python) => {
   let network: DeployedNetwork;
   let cloudFormation: CloudFormationClient;
   const StackName = 'Ledgerhold-acme';
@@ -92,7 +92,7 @@ describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody dep
   });
 });
 
-describeWithEmulator('ministack', 'the app, where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'the CDK app, on an emulator that enforces IAM', (python) => {
   let network: DeployedNetwork;
   let iam: IAMClient;
 

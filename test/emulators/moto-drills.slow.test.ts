@@ -21,7 +21,7 @@ const LOGIN = { MasterUsername: 'canton', MasterUserPassword: 'a-password-of-thi
 const DRILL = { network: 'acme', node: 'ledger', began: '2026-11-01T00:00:00.000Z' };
 const during = { now: () => new Date(DRILL.began) };
 
-describeWithEmulator('moto', 'copies of restore tests, by Moto', (python) => {
+describeWithEmulator('moto', 'the temporary databases of restore tests, on the Moto emulator', (python) => {
   let moto: Moto;
   let client: RDSClient;
   const place = (): RdsFixture => ({ client, vault: new MemoryVault(), now: () => new Date(), pass: () => {} });

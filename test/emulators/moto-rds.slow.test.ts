@@ -17,7 +17,7 @@ import { captureRestoreTarget, type RdsFixture, runRestoreSteps } from '../suppo
 
 const LOGIN = { MasterUsername: 'canton', MasterUserPassword: 'a-password-of-this-test' };
 
-describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (python) => {
+describeWithEmulator('moto', 'RDS snapshots and restores, on the Moto emulator', (python) => {
   let moto: Moto;
   let client: RDSClient;
   const place = (): RdsFixture => ({ client, vault: new MemoryVault(), now: () => new Date(), pass: () => {} });

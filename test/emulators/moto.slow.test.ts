@@ -87,7 +87,7 @@ const captured = (component: string) => [
 const AWAY = new VaultUnavailable('the vault does not answer', 'Wait.');
 const pause = (seconds: number) => new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
-describeWithEmulator('moto', 'the deployed definition, executed by Moto', (python) => {
+describeWithEmulator('moto', 'the backup state machine, on the Moto emulator', (python) => {
   let moto: Moto;
   let backup: string;
   const definition = (): AllowedMachine => parseAllowedMachine(loadBuiltWorkflow('backup'));

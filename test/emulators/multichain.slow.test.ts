@@ -44,7 +44,7 @@ const runAt = (slot: string) =>
     maxSpreadSeconds: 3600,
   });
 
-describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'a MultiChain backup, on an emulator that enforces IAM', (python) => {
   let master: MockMultiChainNode;
   let network: DeployedNetwork;
   let secrets: SecretsManagerClient;

@@ -13,7 +13,7 @@ import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emul
 const HERE = ['--account', ACCOUNT, '--region', REGION];
 const SCRIPT = join(import.meta.dirname, '../../scripts/try-on-aws.ts');
 
-describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a script', (python) => {
+describeWithEmulator('ministack', 'the script that tests our assumptions about AWS', (python) => {
   let ministack: Ministack;
   beforeAll(async () => {
     ministack = await startMinistack(python);

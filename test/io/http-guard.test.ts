@@ -45,9 +45,9 @@ describe('parseAllowedUrl', () => {
   test.each([
     ['another port', 'https://named.example:444/'],
     ['another scheme of a named host', 'http://named.example/'],
-    ['a host of the list over plain HTTP', 'http://listed.example/'],
-    ['a name that ends like one of the list', 'https://evil-listed.example/'],
-    ['a name below one of the list', 'https://a.listed.example/'],
+    ['an allowed host over plain HTTP', 'http://listed.example/'],
+    ['a host name that only ends like an allowed one', 'https://evil-listed.example/'],
+    ['a subdomain of an allowed host', 'https://a.listed.example/'],
     ['a user', 'https://user@named.example/'],
     ['a user and password', 'https://user:pass@named.example/'],
     ['a backslash', 'https://named.example\\@evil.example/'],

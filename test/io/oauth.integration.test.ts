@@ -129,17 +129,17 @@ describe('OAuth client credentials', () => {
     ],
     ['the endpoint is not there', { status: 404, ...html }, 'CredentialsRefused'],
     ['the server fails', { status: 503, ...html }, 'TokenServerFailed'],
-    ['the server has had enough', { status: 429, body: { error: 'slow_down' } }, 'TokenServerFailed'],
-    ['a page comes with 200', html, 'NotAToken'],
-    ['the answer is cut', { body: `{"access_token":"${SENTINEL}` }, 'NotAToken'],
-    ['the token is of another kind', { body: { access_token: SENTINEL, token_type: 'mac' } }, 'NotAToken'],
-    ['the token has no kind', { body: { access_token: SENTINEL } }, 'NotAToken'],
+    ['the server throttles the request', { status: 429, body: { error: 'slow_down' } }, 'TokenServerFailed'],
+    ['the server answers 200 with a web page', html, 'NotAToken'],
+    ['the response is truncated', { body: `{"access_token":"${SENTINEL}` }, 'NotAToken'],
+    ['the token has the wrong type', { body: { access_token: SENTINEL, token_type: 'mac' } }, 'NotAToken'],
+    ['the token has no type', { body: { access_token: SENTINEL } }, 'NotAToken'],
     [
       'the token would break a header',
       { body: { access_token: `${SENTINEL}\r\nx: y`, token_type: 'bearer' } },
       'NotAToken',
     ],
-    ['it redirects', { status: 302, body: '' }, 'RedirectRefused'],
+    ['the server redirects', { status: 302, body: '' }, 'RedirectRefused'],
   ])('an OAuth login fails with a named error, without showing the secret, if %s', async (_, answer, name) => {
     await using server = await tokenServer(answer);
     const error = await captureRejection(createTokenProvider(server.auth, API, server.http, () => new Date())());

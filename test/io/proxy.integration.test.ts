@@ -27,7 +27,7 @@ describe('proxy environment variables', () => {
     ['10.0.0.0/8', 'https://11.1.2.3', ' through the proxy proxy.bank:3128'],
     ['192.168.7.9/31', 'https://192.168.7.8', ''],
     ['*', 'https://example.com', ''],
-  ])('with NO_PROXY=%s, a call to %s goes out%s', (none, url, by) => {
+  ])('with NO_PROXY=%s, a call to %s is sent%s', (none, url, by) => {
     expect(chooseProxyFor(none, url)).toBe(by);
   });
 

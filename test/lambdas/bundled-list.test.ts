@@ -25,13 +25,13 @@ describe('the member list bundled with a Lambda', () => {
 
   test.each([
     ['is not there', undefined],
-    ['is no JSON', '{"members":{"bank-a":"333333333333"}'],
+    ['is not JSON', '{"members":{"bank-a":"333333333333"}'],
     ['is empty', ''],
     ['names no members', '{"off":[]}'],
-    ['has an account of another length', '{"members":{"bank-a":"33333333333"},"off":[]}'],
+    ['has an account id of the wrong length', '{"members":{"bank-a":"33333333333"},"off":[]}'],
     ['has an account that is a number', '{"members":{"bank-a":333333333333},"off":[]}'],
-    ['has an id that no member can have', '{"members":{"Bank A":"333333333333"},"off":[]}'],
-    ['has more than it may', '{"members":{},"off":[],"accounts":{"bank-a":"333333333333"}}'],
+    ['has an invalid member id', '{"members":{"Bank A":"333333333333"},"off":[]}'],
+    ['has an unknown field', '{"members":{},"off":[],"accounts":{"bank-a":"333333333333"}}'],
   ])('a consortium member list that %s is refused with a named error', (_, text) => {
     if (text !== undefined) write(text);
     expect(() => readBundledListFile(folder, DeliveryList)).toThrow(

@@ -22,9 +22,9 @@ afterAll(() => simulator.close());
 test(
   'backups are reported accurately in randomized failure simulations',
   async () => {
-    const { lives, failures, counts } = await simulator.run(seeds, { isVerbose: isSingleSeed });
+    const { scenarios, failures, counts } = await simulator.run(seeds, { isVerbose: isSingleSeed });
     expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
-    expect(lives).toBe(seeds.length);
+    expect(scenarios).toBe(seeds.length);
     // An event that almost never happens in the scenarios is not tested by them.
     const rare = Object.entries(counts).filter(([, count]) => count < 10);
     expect(isSingleSeed ? [] : rare).toEqual([]);

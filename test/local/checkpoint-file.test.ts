@@ -37,7 +37,7 @@ test('saved verification progress is reused only for the same vault and signing 
 
 test.each([
   ['was edited', (text: string) => text.replace('"objects":1', '"objects":2')],
-  ['is cut', (text: string) => text.slice(0, -9)],
+  ['is truncated', (text: string) => text.slice(0, -9)],
   ['is of a later format', (text: string) => text.replace('checkpoint/1', 'checkpoint/2')],
 ])('a backup verification checkpoint file is ignored if it %s', async (_, change) => {
   await createSignedCheckpointStore(state, VAULT, signer).write(checkpoint);

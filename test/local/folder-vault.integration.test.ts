@@ -27,7 +27,7 @@ test('vault cleanup keeps the file that this process is writing, even if the clo
   await rm(folder, { recursive: true });
 });
 
-describe('a listing that is long enough for a thread', () => {
+describe('a listing large enough to use a worker thread', () => {
   let folder: string;
   const keys = Array.from({ length: 700 }, (_, n) => [`a/${n}-x`, `a/${n}/1/file`, `a/${n}0x`]).flat();
   beforeAll(() => {

@@ -8,7 +8,7 @@ const linux = existsSync('/proc/self/stat');
 const onLinux = linux ? test : test.skip;
 const named = (what: string) => (linux ? what : `${what} (this system has no /proc)`);
 
-describe('a lease’s holder', () => {
+describe('the owner of a backup lock', () => {
   test('a backup lock has a unique owner id, and is not stale while its process runs', () => {
     expect(createLeaseHolderId()).not.toBe(createLeaseHolderId());
     expect(isHolderProcessCertainlyDead(createLeaseHolderId())).toBe(false);

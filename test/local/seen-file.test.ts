@@ -45,8 +45,8 @@ describe('the state file of a verification', () => {
   test.each([
     ['cut', good.slice(0, -1)],
     ['empty', ''],
-    ['of another form', good.replace('{', '{ ')],
-    ['with a digest that is none', good.replace('aaaa', 'zzzz')],
+    ['non-canonical JSON', good.replace('{', '{ ')],
+    ['invalid digest', good.replace('aaaa', 'zzzz')],
     ['about something else', '{"format":"ledgerhold/vault/1","network":"acme"}'],
     ['huge', good.padEnd(2 ** 20 + 1)],
   ])('`verify --remember` rejects an invalid state file without overwriting it (%s)', async (_, text) => {

@@ -25,12 +25,12 @@ async function twoSets() {
 
 /** What was there, so changed that it is no document, or that it is one and says something else. */
 const damages: [string, (sealed: Uint8Array) => Uint8Array][] = [
-  ['a bit turned over', (sealed) => sealed.map((byte, index) => (index === 0 ? byte ^ 1 : byte))],
-  ['another digit in it', (sealed) => Buffer.from(Buffer.from(sealed).toString().replace('"fence":1', '"fence":2'))],
-  ['nothing in it', () => new Uint8Array()],
+  ['a flipped bit', (sealed) => sealed.map((byte, index) => (index === 0 ? byte ^ 1 : byte))],
+  ['a changed digit', (sealed) => Buffer.from(Buffer.from(sealed).toString().replace('"fence":1', '"fence":2'))],
+  ['an empty file', () => new Uint8Array()],
 ];
 
-describe('a damaged newest manifest, with', () => {
+describe('a damaged newest manifest', () => {
   test.each(damages)(
     'a damaged newest manifest (%s) blocks new backups until the suggested fix is applied',
     async (_, damaged) => {

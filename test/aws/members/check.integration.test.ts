@@ -50,9 +50,9 @@ describe('the check of a member’s bucket', () => {
   test.each<[string, (request: S3Request) => boolean, string]>([
     ['overwrite', ({ operation, key }) => operation === 'PutObject' && key.startsWith(PREFIX), 'OVERWRITABLE'],
     ['delete', ({ operation }) => operation === 'DeleteObject', 'DELETABLE'],
-    ['add anywhere', ({ operation }) => operation === 'CreateMultipartUpload', 'WIDE_OPEN'],
+    ['write anywhere', ({ operation }) => operation === 'CreateMultipartUpload', 'WIDE_OPEN'],
     [
-      'add wherever a key begins like its name',
+      'write under other prefixes that start with its name',
       ({ operation, key }) => operation === 'CreateMultipartUpload' && key.startsWith(PREFIX.slice(0, -1)),
       'WIDE_OPEN',
     ],
@@ -112,11 +112,11 @@ describe('the check of a member’s bucket', () => {
     ],
     ['that is gone', () => fixture.fake.plan('PutObject', { status: 404, code: 'NoSuchBucket' }), 'NO_SUCH_BUCKET'],
     [
-      'that encrypts otherwise',
+      'with unexpected encryption',
       () => (fixture.fake.memory.encrypts = () => ({ 'x-amz-server-side-encryption': 'aws:kms' })),
       'ANOTHER_KEY',
     ],
-    ['that encrypts not at all', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
+    ['without encryption', () => (fixture.fake.memory.encrypts = () => ({})), 'ANOTHER_KEY'],
   ])('checking a consortium member’s storage fails for a bucket %s', async (_, harm, name) => {
     harm();
     expect(await names()).toEqual([name]);

@@ -61,7 +61,7 @@ const checking: DeliverySession = { ...session, purpose: 'check' };
 const CANARY = bucket('ledgerhold/acme/bank-a/canary/x.txt');
 const OUTSIDE = bucket('ledgerhold/acme/bank-a.outside/canary.txt');
 
-describe('the session of a delivery', () => {
+describe('the AWS session for uploads to a member', () => {
   test.each([
     ['s3:PutObject', bucket('ledgerhold/acme/bank-a/chain/x')],
     ['s3:AbortMultipartUpload', bucket('ledgerhold/acme/bank-a/chain/x')],
@@ -165,7 +165,7 @@ describe('the session of a delivery', () => {
   });
 });
 
-describe('the client of a delivery', () => {
+describe('the S3 client for uploads to a member', () => {
   const sts = mockClient(STSClient);
   const given = (Expiration: Date) => ({
     Credentials: { AccessKeyId: 'id', SecretAccessKey: 'key', SessionToken: 'token', Expiration },

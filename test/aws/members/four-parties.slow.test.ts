@@ -82,7 +82,7 @@ if (binary === undefined) {
   }
 
   // The members' policies are the product's, as far as this server knows their words: see `buildVersitygwPolicy`.
-  describe('four parties on versitygw', () => {
+  describe('an operator and three members on a real S3 server', () => {
     let fixture: FourParties;
     let history: Awaited<ReturnType<typeof createHistoryRunner>>;
     const network = NetworkName.parse('acme');

@@ -64,9 +64,9 @@ const bySha256: Proof = () => ({ attested: 'sha256' });
 const WAYS: [string, Operation, () => Promise<unknown>, string, Proof][] = [
   ['a body', 'PutObject', () => put(fixture.streaming), KEY, bySha256],
   ['a body in parts', 'CompleteMultipartUpload', () => put(inParts()), KEY, byCrc32],
-  ['a copy', 'CompleteMultipartUpload', () => put(fixture.copying), KEY, byCrc64],
+  ['a server-side copy', 'CompleteMultipartUpload', () => put(fixture.copying), KEY, byCrc64],
   [
-    'a copy in several parts',
+    'a multipart server-side copy',
     'CompleteMultipartUpload',
     () => (layLarge(), put(fixture.copying, large)),
     large.key,
@@ -126,11 +126,11 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   });
 
   test.each<[string, Fault]>([
-    ['a race', race],
+    ['a write conflict', race],
     ['a busy server', { status: 503, code: 'SlowDown' }],
-    ['a server in trouble', { status: 500, code: 'InternalError' }],
-    ['a success that holds an error', { status: 200, code: 'InternalError' }],
-    ['a cut connection', 'drop'],
+    ['an internal server error', { status: 500, code: 'InternalError' }],
+    ['an error inside an HTTP 200 response', { status: 200, code: 'InternalError' }],
+    ['a dropped connection', 'drop'],
   ])('a write to a member’s bucket is retried after %s', async (__, fault) => {
     fixture.fake.plan(commit, fault, 2);
     expect(await send()).toMatchObject({ outcome: 'written' });
@@ -140,9 +140,9 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 
   test.each<[string, Fault]>([
     ['races', race],
-    ['a storm of 503', { status: 503, code: 'SlowDown' }],
-    ['successes that hold errors', { status: 200, code: 'InternalError' }],
-    ['cut connections', 'drop'],
+    ['HTTP 503', { status: 503, code: 'SlowDown' }],
+    ['errors inside HTTP 200 responses', { status: 200, code: 'InternalError' }],
+    ['dropped connections', 'drop'],
   ])('a write to a member’s bucket that only gets %s fails as unavailable, and leaves nothing', async (__, fault) => {
     fixture.fake.plan(commit, fault, 6);
     await expect(send()).rejects.toBeInstanceOf(MemberUnavailable);
@@ -367,10 +367,10 @@ describe('copying a file to a member’s bucket', () => {
   test.each<[string, () => void, object]>([
     ['missing', () => void fixture.fake.memory.objects.delete(SOURCE + KEY), HistoryDamaged],
     ['cut', () => fixture.lay(SOURCE + KEY, body.subarray(1)), HistoryDamaged],
-    ['another by its digest', () => fixture.lay(SOURCE + KEY, body, { sha256: 'AAAA' }), HistoryDamaged],
-    ['not to be seen', () => hide(), VaultUnavailable],
-    ['another’s', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
-    ['away', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
+    ['stored with a wrong checksum', () => fixture.lay(SOURCE + KEY, body, { sha256: 'AAAA' }), HistoryDamaged],
+    ['hidden from us', () => hide(), VaultUnavailable],
+    ['owned by another account', () => void fixture.fake.memory.owners.set('vault', '666666666666'), VaultUnavailable],
+    ['unreachable', () => fixture.fake.plan('HeadObject', 'drop', 6), VaultUnavailable],
   ])('an object that is %s in our vault is not blamed on the receiving consortium member', async (_, harm, error) => {
     harm();
     await expect(put(fixture.copying)).rejects.toBeInstanceOf(error);
@@ -379,7 +379,7 @@ describe('copying a file to a member’s bucket', () => {
 
   test.each<[string, () => void]>([
     ['is removed', () => void fixture.fake.memory.objects.delete(SOURCE + KEY)],
-    ['becomes another', () => fixture.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
+    ['is replaced', () => fixture.lay(SOURCE + KEY, Buffer.from('another file, as it was long'))],
   ])('a backup file that %s during a server-side copy is reported as damaged', async (_, harm) => {
     fixture.fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPartCopy') harm();

@@ -297,7 +297,7 @@ describe('evidence that an earlier snapshot came first', () => {
   test.each([
     ['gone', () => void rds.state.snapshots.delete(ID)],
     ['being deleted', () => turned('deleting')],
-    ['in a status that nobody knows', () => turned('napping')],
+    ['in an unknown status', () => turned('napping')],
   ])('the next database’s backup may not start if the previous RDS snapshot is %s', async (_, damage) => {
     const receipt = await predecessor();
     damage();

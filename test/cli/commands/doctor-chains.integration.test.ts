@@ -133,8 +133,8 @@ describe('doctor', () => {
 
   test.each([
     ['that is missing', undefined, 'is missing'],
-    ['that is no JSON', '{ config', 'is not JSON'],
-    ['that is no genesis', '[]', 'is not a genesis'],
+    ['that is not JSON', '{ config', 'is not JSON'],
+    ['that is some other JSON', '[]', 'is not a genesis'],
     ['of another client', '{"config":{"raft":true,"ibft2":{}}}', 'is for besu (config.ibft2)'],
     ['of another network', '{"config":{},"gasLimit":"0x1234567"}', 'belongs to another network: gasLimit'],
   ])('doctor exits with 2 for a genesis file %s', async (_, text, what) => {
@@ -174,8 +174,8 @@ describe('a node that requires authentication', () => {
   const BASIC = `Basic ${Buffer.from('app:s3cret-of-ours').toString('base64')}`;
 
   test.each([
-    ['user and password in an address that is a secret', BASIC, '{ env: ADDRESS }'],
-    ['user and password beside its address', BASIC, 'URL, auth: { user: app, password: { env: PASSWORD } }'],
+    ['user and password in a secret URL', BASIC, '{ env: ADDRESS }'],
+    ['user and password set apart from its URL', BASIC, 'URL, auth: { user: app, password: { env: PASSWORD } }'],
     ['a token in a file', 'Bearer s3cret-of-ours', 'URL, auth: { bearer: { file: ./token } }'],
   ])(
     'a node that requires authentication is read with %s, and the credentials are not printed',

@@ -92,12 +92,12 @@ describe('verify --dumps', () => {
   test.each([
     ['cut off', ['cut', 'a-sequencer'], 1, 'DUMP_DAMAGED'],
     ['empty, since `pg_dump` failed', ['empty.gz'], 1, 'DUMP_DAMAGED'],
-    ['no dump', ['notes.txt'], 3, 'NOT_A_DUMP'],
-    ['of something else', ['shop', 'a-sequencer'], 3, 'OTHER_DATABASE'],
-    ['two of one node', ['a-participant', 'b-participant', 'b-sequencer'], 3, 'SAME_NODE_TWICE'],
+    ['not dumps at all', ['notes.txt'], 3, 'NOT_A_DUMP'],
+    ['of an unrelated database', ['shop', 'a-sequencer'], 3, 'OTHER_DATABASE'],
+    ['both of the same node', ['a-participant', 'b-participant', 'b-sequencer'], 3, 'SAME_NODE_TWICE'],
     ['of two synchronizers', ['a-participant', 'other-sequencer'], 3, 'OTHER_SYNCHRONIZER'],
     ['of an app and two participants', ['app-223', 'validator', 'a-participant'], 3, 'APP_OF_SEVERAL'],
-    ['without positions', ['no-position', 'a-sequencer'], 3, 'POSITIONS_MISSING'],
+    ['without ledger positions', ['no-position', 'a-sequencer'], 3, 'POSITIONS_MISSING'],
     ['alone', ['a-participant'], 3, 'NOTHING_TO_COMPARE'],
   ])('verify --dumps reports dumps that are %s, with a remedy', async (_, files, exit, code) => {
     const result = await verify(...files);

@@ -49,7 +49,7 @@ describeWithPostgres('the demo’s simulated ledger traffic', () => {
   });
 });
 
-describeWithPostgres('a causal load whose database goes away', () => {
+describeWithPostgres('the demo’s traffic generator without its database', () => {
   test('the demo’s traffic generator fails with an error if its database connection drops', async () => {
     const network = await startPostgresDemoNetwork();
     const admin = new Client({ connectionString: network.server.url('postgres') });

@@ -27,7 +27,7 @@ const registered: MemberAction[] = [
   { what: 'set', environmentBackupTarget: true },
 ];
 
-describe('the life of a member', () => {
+describe('a member’s state transitions', () => {
   test('a consortium member receives backups once its bucket is registered and passes a check', () => {
     expect(after(...registered)).toMatchObject({ state: 'active', since: 1, wasSound: true });
   });

@@ -41,7 +41,7 @@ describe('a sequencer’s replication', () => {
     ['has a synchronous standby', SYNCHRONOUS],
     ['waits until its standby has written', { ...SYNCHRONOUS, commit: 'remote_write' }],
     ['has no standby at all', {}],
-    ['has none, and waits for its own disk', { commit: 'local' }],
+    ['has no standby, and waits for its own disk', { commit: 'local' }],
   ])('a sequencer’s replication is safe if it %s', (_, given) => {
     expect(listProblems(part('sequencer', given))).toEqual([]);
   });
@@ -49,7 +49,7 @@ describe('a sequencer’s replication', () => {
   test.each([
     ['names no standby', ASYNCHRONOUS, /^fail .*asynchronously \(synchronous_standby_names is empty.*fork/],
     [
-      'does not wait for it',
+      'does not wait for its standby',
       { ...SYNCHRONOUS, commit: 'local' },
       /^fail .*commit is local; what other nodes read from needs on or rem/,
     ],
@@ -60,9 +60,9 @@ describe('a sequencer’s replication', () => {
       { names: 'b', standbys: [site('c')] },
       /^fail .*every commit waits.*\(b\)/,
     ],
-    ['waits for two, and one is gone', { ...SYNCHRONOUS, names: 'FIRST 2 (b, c)' }, /^fail .*every commit waits/],
+    ['waits for two standbys, and one is gone', { ...SYNCHRONOUS, names: 'FIRST 2 (b, c)' }, /^fail .*every commit waits/],
     ['does not show its standbys', { names: 'b', hidden: 1 }, /^unknown .*may not see/],
-    ['does not show what it streams to, which may be a base backup', { hidden: 1 }, /^unknown .*may not see/],
+    ['hides whether it streams to a standby or to a base backup', { hidden: 1 }, /^unknown .*may not see/],
   ])('a sequencer’s replication is unsafe if it %s', (_, given, text) => {
     expect(listProblems(part('sequencer', given))).toEqual([expect.stringMatching(text)]);
   });

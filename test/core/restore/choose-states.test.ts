@@ -150,20 +150,20 @@ describe('a backup taken between the restores of the sequencer and of its partic
   const byStandby = { ...byLog, position: [counter('position', HOUR - 2)] };
 
   test.each([
-    ['from a backup', {}, 1.5 * HOUR],
-    ['from a backup, which lacks an event from just before it', {}, HOUR - 1],
-    ['by its log', byLog, 1.5 * HOUR],
-    ['to a standby, which lacks an event from just before its last commit', byStandby, HOUR - 1],
-    ['from a backup, and the participant has read an event before that was undone', { undone: 9_000_000 }, 8000],
+    ['a restore from a backup', {}, 1.5 * HOUR],
+    ['a restore from a backup that just missed an event', {}, HOUR - 1],
+    ['a point-in-time restore', byLog, 1.5 * HOUR],
+    ['a failover to a standby that just missed an event', byStandby, HOUR - 1],
+    ['an undone restore whose events the participant has read', { undone: 9_000_000 }, 8000],
   ])('an older backup is chosen if the newest has events that a restore undid: %s', (_, restore, newest) => {
     expect(chosenWith(restore, newest)).toBe('bank/1');
   });
 
   test.each([
-    ['from before the state that came back', {}, HOUR - 2],
-    ['from before the point in time', byLog, HOUR - 1],
-    ['from after the restore', byStandby, 2.5 * HOUR],
-    ['that came back with an undo', { undone: 9_000_000 }, 1.5 * HOUR],
+    ['older than the restored backup', {}, HOUR - 2],
+    ['older than the restore’s target time', byLog, HOUR - 1],
+    ['newer than the restore', byStandby, 2.5 * HOUR],
+    ['one that undoing the restore brought back', { undone: 9_000_000 }, 1.5 * HOUR],
   ])(
     'after a sequencer’s restore, a participant’s newest backup is chosen if its last event is %s',
     (_, restore, newest) => {

@@ -38,7 +38,7 @@ const readingAt = (name: string, milliseconds: number): Extract<Reading, { statu
   counters: [{ name, scope: 'sync', value: String(milliseconds * 1000), unit: 'microseconds', source: 'test' }],
 });
 
-describe('snapshots of a member, after its sequencer went back at 300 to 100', () => {
+describe('a participant’s snapshots after its sequencer was rolled back', () => {
   const source = sequencer([snapshot('sync/2', 900), snapshot('sync/1', 100)], {
     restored: [{ at: 300, set: 'sync/1' }],
   });
@@ -96,7 +96,7 @@ describe('snapshots of a member, after its sequencer went back at 300 to 100', (
   });
 });
 
-describe('a sequencer that has pruned events before 200', () => {
+describe('a sequencer that has pruned old events', () => {
   const now: State = { choice: { kind: 'stay' }, at: 900, reading: readingAt('position', 800) };
   const pruned = sequencer([
     { ...now, reading: { ...readingAt('position', 800), servesFrom: readingAt('position', 200).counters } },

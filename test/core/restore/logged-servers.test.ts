@@ -13,7 +13,7 @@ const PAIRS = [
 ] as const;
 const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 
-describe('servers restored from their logs', () => {
+describe('point-in-time restores of self-hosted servers', () => {
   test('a point-in-time restore gives each server one target time, the sequencer’s later than its readers’', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
     expect([...computeRestorePointOffsetsByServer(alone, PAIRS, 60)]).toEqual([

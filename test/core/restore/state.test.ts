@@ -33,18 +33,18 @@ const stateOf = (comments: Record<string, string | null>, planned: PlannedRestor
 
 describe('detecting a restore’s progress from the databases on the server', () => {
   test.each<[string, Record<string, string | null>, object]>([
-    ['nothing is there', {}, { next: 'restore', beside: 'free', names }],
-    ['only the old one is there', { db: 'ours since 2020' }, { next: 'restore', beside: 'free', names }],
-    ['it was made, and not yet marked', { 'db_n-1': null }, { next: 'restore', beside: 'unmarked', names }],
-    ['a part lies beside', { db: null, 'db_n-1': mark('restoring') }, { next: 'restore', beside: 'leftover', names }],
-    ['it lies beside, whole', { db: null, 'db_n-1': mark('checked') }, { next: 'switch', old: true, names }],
-    ['it lies there whole, and no old one', { 'db_n-1': mark('checked') }, { next: 'switch', old: false }],
+    ['no database exists', {}, { next: 'restore', beside: 'free', names }],
+    ['only the old database exists', { db: 'ours since 2020' }, { next: 'restore', beside: 'free', names }],
+    ['the temporary database exists, but has no marker yet', { 'db_n-1': null }, { next: 'restore', beside: 'unmarked', names }],
+    ['the temporary database is partly restored', { db: null, 'db_n-1': mark('restoring') }, { next: 'restore', beside: 'leftover', names }],
+    ['the temporary database is complete', { db: null, 'db_n-1': mark('checked') }, { next: 'switch', old: true, names }],
+    ['the temporary database is complete, and there is no old one', { 'db_n-1': mark('checked') }, { next: 'switch', old: false }],
     [
-      'the old one says that it was replaced by the one in place',
+      'the old database is marked as replaced by the current one',
       { db: 'ours', 'db_before_n-1': mark('replaced', { plan: 'mine', by: 'oid of db' }) },
       { next: 'nothing', old: true, names },
     ],
-    ['it is in place of nothing', { db: mark('in-place') }, { next: 'nothing', old: false }],
+    ['the restored database is in place, and there was no old one', { db: mark('in-place') }, { next: 'nothing', old: false }],
   ])('resuming a database restore picks the right next step when %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
@@ -53,21 +53,21 @@ describe('detecting a restore’s progress from the databases on the server', ()
 describe('leftovers of another restore of the same backup', () => {
   const second = { ...names, keptAs: 'db_before_n-1.2' };
   test.each<[string, Record<string, string | null>, object]>([
-    ['is in place', { db: mark('in-place', another) }, { next: 'restore', beside: 'free', names }],
+    ['was put in place by another restore', { db: mark('in-place', another) }, { next: 'restore', beside: 'free', names }],
     [
-      'was in place, and is replaced',
+      'was kept by an earlier restore',
       { db: null, 'db_before_n-1': mark('replaced', { plan: 'mine', by: 'oid of an earlier db' }) },
       { next: 'restore', beside: 'free', names: second },
     ],
     ['is an old database', { db: null, 'db_before_n-1': null }, { next: 'restore', beside: 'free', names: second }],
-    ['is half done', { 'db_n-1': mark('checked', another) }, { next: 'restore', beside: 'earlier', names }],
+    ['is another restore’s unfinished copy', { 'db_n-1': mark('checked', another) }, { next: 'restore', beside: 'earlier', names }],
     [
       'has been written to by the node',
       { db: null, 'db_n-1': mark('taken-back') },
       { next: 'restore', beside: 'free', names: { ...names, beside: 'db_n-1.2' } },
     ],
     [
-      'lies under the first name, and ours under the second',
+      'has our first choice of name, and our copy has the second',
       { db: null, 'db_n-1': mark('taken-back'), 'db_n-1.2': mark('checked') },
       { next: 'switch', names: { ...names, beside: 'db_n-1.2' } },
     ],

@@ -22,19 +22,19 @@ const run = (more: Partial<RunFolder>): RunFolder => ({
 describe('cleanup of failed runs’ files', () => {
   test.each<[string, Partial<RunFolder>, boolean]>([
     ['a run that failed two days ago is cleaned up', {}, true],
-    ['a run whose lease expired two days ago is cleaned up', { lease: lease('held', 48) }, true],
+    ['a run whose lock expired two days ago is cleaned up', { lease: lease('held', 48) }, true],
     [
       'an attempt that was taken over, and whose backup has finished since, is cleaned up',
       { lease: lease('sealed', 48, 2) },
       true,
     ],
-    ['what a manifest cites stays, whatever its lease says', { cited: true }, false],
-    ['a run with a live lease stays', { lease: lease('held', -0.1) }, false],
-    ['an older attempt at a backup with a live lease stays', { lease: lease('held', -0.1, 2) }, false],
+    ['files that a manifest lists stay, whatever their lock says', { cited: true }, false],
+    ['a run that holds its lock stays', { lease: lease('held', -0.1) }, false],
+    ['an older attempt at a backup that is still running stays', { lease: lease('held', -0.1, 2) }, false],
     ['a run that ended within a day stays', { lease: lease('failed', 23) }, false],
-    ['a run without a lease stays', { lease: undefined }, false],
-    ['a run whose attempt is newer than its lease stays', { fence: 2 }, false],
-    ['a run that its lease calls finished stays, although nothing cites it', { lease: lease('sealed', 48) }, false],
+    ['a run without a lock file stays', { lease: undefined }, false],
+    ['a run whose attempt is newer than its lock file stays', { fence: 2 }, false],
+    ['a run whose lock file says finished stays, although no manifest lists it', { lease: lease('sealed', 48) }, false],
   ])('cleanup of failed runs: %s', (_, more, sweep) => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });

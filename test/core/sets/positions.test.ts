@@ -79,24 +79,24 @@ describe('comparing the databases’ ledger positions', () => {
   });
 
   test.each<[string, ComponentReading[], string]>([
-    ['a reading is unknown', [reader(1n), unknown('source', 'no table')], 'source: no table'],
-    ['a reading is missing', [reader(1n), { component: 'source', role: 'source' }], 'source was never read'],
+    ['one position is unknown', [reader(1n), unknown('source', 'no table')], 'source: no table'],
+    ['one position was never read', [reader(1n), { component: 'source', role: 'source' }], 'source was never read'],
     [
-      'the lower counter is missing',
+      'the downstream database lacks its counter',
       [known('reader', 'reader'), source(1n)],
       'reader has no read, which reader-before',
     ],
-    ['the upper counter is missing', [reader(1n), known('source', 'source')], 'source has no written'],
-    ['scopes do not overlap', [reader(1n, { scope: 'x' }), source(1n, { scope: 'y' })], 'the read of reader (x)'],
-    ['only one side has a scope', [reader(1n), source(1n, { scope: 'y' })], 'nothing could be compared'],
-    ['units differ', [reader(1n), source(1n, { unit: 'block' })], 'nothing could be compared'],
-    ['a third has nothing in common', [reader(1n), source(1n), reader(1n, { scope: 'x' }, 'r2')], 'the read of r2 (x)'],
+    ['the upstream database lacks its counter', [reader(1n), known('source', 'source')], 'source has no written'],
+    ['they belong to different event streams', [reader(1n, { scope: 'x' }), source(1n, { scope: 'y' })], 'the read of reader (x)'],
+    ['only one names its event stream', [reader(1n), source(1n, { scope: 'y' })], 'nothing could be compared'],
+    ['their units differ', [reader(1n), source(1n, { unit: 'block' })], 'nothing could be compared'],
+    ['a third database follows another event stream', [reader(1n), source(1n), reader(1n, { scope: 'x' }, 'r2')], 'the read of r2 (x)'],
     [
-      'no law binds the two that are there',
+      'no consistency rule relates the two databases',
       [reader(1n), reader(1n, {}, 'r2')],
       'no consistency rule compares reader with r2',
     ],
-  ])('%s: comparing ledger positions gives unknown, with the reason', (_, readings, reason) => {
+  ])('comparing ledger positions gives unknown, with the reason, if %s', (_, readings, reason) => {
     expect(judged(readings)).toMatchObject({
       status: 'unknown',
       reasons: expect.arrayContaining([expect.stringContaining(reason)]),
@@ -136,7 +136,7 @@ describe('comparing node identities', () => {
   });
 });
 
-describe('properties, for any positions', () => {
+describe('property tests of comparing ledger positions', () => {
   const value = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n });
   const scope = fc.constantFrom('x', 'y');
   const side = (role: string, name: string) =>

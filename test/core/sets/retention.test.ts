@@ -116,7 +116,7 @@ describe('retention', () => {
   });
 });
 
-describe('properties, for any history and policy', () => {
+describe('property tests of retention', () => {
   const history = fc
     .array(
       fc.record({

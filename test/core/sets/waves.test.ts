@@ -131,7 +131,7 @@ describe('components that share a database server', () => {
   });
 });
 
-describe('properties, for every graph', () => {
+describe('property tests of the backup order', () => {
   const size = 9;
   const names = Array.from({ length: size }, (_, i) => `r${i}`);
   const roles = Object.fromEntries(names.map((name) => [name, {}]));

@@ -12,7 +12,7 @@ const find = (known: object) =>
     ({ level, text }) => `${level} ${text}`,
   );
 
-describe('doctor, about an archived log', () => {
+describe('doctor’s check of a WAL archive', () => {
   test.each([
     [{}, 'ok sync/sequencer: its archived log is 1 min 30 s behind'],
     [{ archive: { ...archive, to: NOW - 7_200_000 } }, /^warn .* is 2 h behind, and a restore loses that much/],

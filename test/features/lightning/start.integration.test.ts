@@ -111,7 +111,7 @@ afterEach(async () => {
   rmSync(home, { recursive: true });
 });
 
-describe('the check before a start replaces', () => {
+describe('Lightning startup with an outdated database', () => {
   test('Lightning startup repairs a database that lost its last commit in a crash', async () => {
     for (const version of [STORED - 1, STORED]) {
       writeDatabase(version);
@@ -173,7 +173,7 @@ describe('the check before a start replaces', () => {
   });
 });
 
-describe('the check before a start refuses, and changes no file,', () => {
+describe('Lightning startup that is unsafe', () => {
   const cleanups: (() => unknown)[] = [];
   afterEach(async () => {
     for (const cleanup of cleanups.splice(0)) await cleanup();
@@ -189,13 +189,13 @@ describe('the check before a start refuses, and changes no file,', () => {
     ['a damaged database that is ahead', STORED + 1, damageTable, 'keep it: nothing else has its changes'],
     ['a missing database', STORED, () => rmSync(file), 'lightning restore'],
     [
-      'a spool that shows that the replica was rolled back',
+      'a local write buffer that shows that the replica was rolled back',
       STORED - 1,
       () => writeSpool(STORED + 2),
       'the database is old',
     ],
     [
-      'another file that a journal gives the newest version',
+      'a database with the newest version in its journal, but other rows',
       STORED,
       () => {
         using database = new DatabaseSync(file);

@@ -502,15 +502,15 @@ describeWithPostgres('restore apply', () => {
 
   /** Everything that must be refused, and the name it is refused by. */
   test.each<[string, string, (plan: RestorePlan, options: ApplyOptions) => Promise<[RestorePlan, ApplyOptions]>]>([
-    ['a node that nobody has stopped', 'FenceMissing', async (plan, { fencedBy: _, ...rest }) => [plan, rest]],
-    ['a key that did not sign', 'SetNotProven', async (plan, options) => [plan, { ...options, publicKeys: [] }]],
+    ['a node that was not stopped', 'FenceMissing', async (plan, { fencedBy: _, ...rest }) => [plan, rest]],
+    ['to run without a trusted public key', 'SetNotProven', async (plan, options) => [plan, { ...options, publicKeys: [] }]],
     [
       'a plan for another manifest',
       'PlanOutdated',
       async (plan, options) => [{ ...plan, manifest: plan.components[0]?.artifact.sha256 ?? plan.manifest }, options],
     ],
     [
-      'a plan with another artifact',
+      'a plan that names another file',
       'PlanOutdated',
       async (plan, options) => {
         const [identities, app, participant] = plan.components;
@@ -523,13 +523,13 @@ describeWithPostgres('restore apply', () => {
       },
     ],
     [
-      'a config that means another database by now',
+      'a config that now points to another database',
       'PlanOutdated',
       async (plan, options) => [plan, { ...options, source: () => ({ url: fixture.network.server.url('elsewhere') }) }],
     ],
-    ['no identity', 'IdentityNeeded', async (plan, { decrypt: _, ...rest }) => [plan, rest]],
+    ['to run without a decryption key', 'IdentityNeeded', async (plan, { decrypt: _, ...rest }) => [plan, rest]],
     [
-      'the wrong identity',
+      'the wrong decryption key',
       'WrongIdentity',
       async (plan, options) => [
         plan,

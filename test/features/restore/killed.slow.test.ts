@@ -65,7 +65,7 @@ describeWithPostgres('a restore that is killed', () => {
     return rows;
   };
 
-  test.each(POINTS)('a restore killed at "%s" (%i) continues when run again', async (at, count) => {
+  test.each(POINTS)('a restore killed at step "%s" (occurrence %i) continues when run again', async (at, count) => {
     const name = `on_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
     expect((await eventually(() => restoreAndSwapDatabases(plan, options))).map(({ keptAs }) => keptAs)).toEqual([
@@ -76,7 +76,7 @@ describeWithPostgres('a restore that is killed', () => {
     expect(await fixture.databases(name)).toHaveLength(4);
   });
 
-  test.each(POINTS)('a restore killed at "%s" (%i) can be undone', async (at, count) => {
+  test.each(POINTS)('a restore killed at step "%s" (occurrence %i) can be undone', async (at, count) => {
     const name = `back_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
     await eventually(() => undoDatabaseRestores(plan, options));

@@ -132,7 +132,7 @@ test('a recovered config keeps the server and Region of its bucket', () => {
 });
 
 test.each([
-  ['the first vault has its retention', 'disk', { keepLast: 2 }],
+  ['the main vault keeps its retention', 'disk', { keepLast: 2 }],
   ['the second vault has no retention, which would delete its older backups', 'second', undefined],
 ])('a config recovered from %s', async (_, vault, retention) => {
   await store('bank', 'retention: { keepLast: 2 }\nsecondVault: { folder: ../second, retention: { keepLast: 50 } }');

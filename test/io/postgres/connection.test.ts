@@ -91,7 +91,7 @@ describe('a database’s address', () => {
     ['a wrong escape', 'postgres://me:secret-word%zz@host/shop'],
     ['a password of two lines', 'postgres://me:secret-word%0aand@host/shop'],
     ['an unknown sslmode', 'postgres://me:secret-word@host/shop?sslmode=maybe'],
-    ['nothing to verify by', 'postgres://me:secret-word@host/shop?sslmode=verify-full'],
+    ['a verifying sslmode but no root certificate', 'postgres://me:secret-word@host/shop?sslmode=verify-full'],
   ])('a database address with %s is refused, and not quoted in the error', (_, wrong) => {
     expect(() => parseConnection({ url: wrong })).toThrow(BadPostgresSource);
     expect(() => parseConnection({ url: wrong })).not.toThrow(/secret-word/);

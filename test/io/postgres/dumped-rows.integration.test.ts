@@ -123,11 +123,11 @@ describe('the rows of tables in a dump', () => {
   });
 
   test.each([
-    ['cut within the rows', PLAIN.slice(0, PLAIN.indexOf('2\t')), 'DumpDamaged'],
+    ['truncated within the rows', PLAIN.slice(0, PLAIN.indexOf('2\t')), 'DumpDamaged'],
     ['with INSERTs', `--\nINSERT INTO public.box VALUES (1, 'a');\n`, 'UnsupportedDump'],
     ['compressed by xz', Buffer.from('fd377a585a00', 'hex'), 'UnsupportedDump'],
-    ['with the line ends of a terminal', PLAIN.replaceAll('\n', '\r\n'), 'UnsupportedDump'],
-    ['that is none', 'hello', 'NotADump'],
+    ['with CRLF line endings', PLAIN.replaceAll('\n', '\r\n'), 'UnsupportedDump'],
+    ['that is not a dump', 'hello', 'NotADump'],
     ['with a damaged archive', `PGDMP\x01\x0e\0\x04\x08\x01${'\0'.repeat(10)}`, 'DumpDamaged'],
   ])('reading rows fails for a dump %s', async (what, bytes, name) => {
     expect(await captureRejection(rowsOf(await file(what, bytes)))).toMatchObject({ name });

@@ -265,7 +265,7 @@ describe('permanent faults of a snapshot copy', () => {
     ['with another backup', { 'ledgerhold:set': 'toy-1/9' }],
     ['with another receipt', { 'ledgerhold:receipt': 'f'.repeat(64) }],
     ['with another predecessor', { 'ledgerhold:after:wallet': 'f'.repeat(64) }],
-    ['that does not say when it was asked for', { 'ledgerhold:asked-at': 'once' }],
+    ['with an invalid request time', { 'ledgerhold:asked-at': 'once' }],
   ])('a same-named snapshot copy %s is not reused', async (_, other) => {
     const { order } = await app();
     await fixture.look();

@@ -203,7 +203,7 @@ describe('listing the members of a deployed network', () => {
   });
 });
 
-describe('reading back on AWS', () => {
+describe('re-verifying members’ files on AWS', () => {
   test('files in a consortium member’s bucket are re-verified daily if the member allows reads', async () => {
     const { history, join, joinReadable, look, turn, later, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));

@@ -115,8 +115,8 @@ describe('a delivery picks up changes made while it runs', () => {
   });
 
   test.each([
-    ['on again while what it has is written down', true],
-    ['and left so', false],
+    ['and re-enabled while the upload is being logged', true],
+    ['and stays disabled', false],
   ])('an upload handles a consortium member that is disabled midway, %s', async (_, again) => {
     const { vault, history, join, turn, act, storeOf, later, held, shared } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));

@@ -6,7 +6,7 @@ import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries
 
 const sha256 = (bytes: Uint8Array | string) => createHash('sha256').update(bytes).digest('hex');
 
-describe('the history of a chain, to the operator', () => {
+describe('the operator’s access to a chain’s backups', () => {
   const listing = '/nodes/consortium/history';
   const download = (seq: number | string, key: string) =>
     `${listing}/download?seq=${seq}&key=${encodeURIComponent(key)}`;
@@ -67,13 +67,13 @@ describe('the history of a chain, to the operator', () => {
     ['of another chain', 'chain/another/slot-1-block-0-0.rlp'],
     ['of another manifest', 'chain/consortium/slot-2-block-2-2.rlp'],
     ['that no manifest lists', 'chain/consortium/slot-1-block-9-9.rlp'],
-    ['of a backup', 'sets/validator-1/runs/slot-1/1/participant'],
-    ['of a backup, by a way around', 'chain/consortium/../../sets/validator-1/manifests/00000001.json'],
+    ['of a database backup', 'sets/validator-1/runs/slot-1/1/participant'],
+    ['of a database backup by path traversal', 'chain/consortium/../../sets/validator-1/manifests/00000001.json'],
     ['of a member', 'members/bank-a/00000001.json'],
     ['of the public keys', 'keys/a.pem'],
     ['of the whole vault', '../acme-2/chain/consortium/slot-1-block-0-0.rlp'],
-    ['of its folder', 'chain/consortium/'],
-    ['that is no name', '\0'],
+    ['of the chain’s folder', 'chain/consortium/'],
+    ['with an invalid name', '\0'],
   ])('the members’ API offers no download %s', async (_what, key) => {
     const fixture = await sealed();
     for (const path of ['sets/validator-1/runs/slot-1/1/participant', 'keys/a.pem', 'chain/consortium/x-block-9-9.rlp'])

@@ -83,11 +83,11 @@ describe('a member that registers itself', () => {
   test.each([
     ['an account of its own choice', { account: '999999999999' }],
     ['an endpoint, such as a service of ours', { endpoint: 'http://169.254.169.254' }],
-    ['a kind', { kind: 'folder' }],
-    ['an address for a bucket', { bucket: '169.254.169.254' }],
-    ['a path for a bucket', { bucket: '../vault' }],
+    ['a destination type of its own choice', { kind: 'folder' }],
+    ['an IP address as a bucket name', { bucket: '169.254.169.254' }],
+    ['a path as a bucket name', { bucket: '../vault' }],
     ['an access point’s alias', { bucket: 'something-s3alias' }],
-    ['a Region that is none', { region: 'evil.example.com/' }],
+    ['an invalid Region', { region: 'evil.example.com/' }],
     ['a key by its alias', { kmsKey: 'arn:aws:kms:eu-west-1:222222222222:alias/mine' }],
   ])('a member cannot register %s', async (_what, field) => {
     const fixture = createApiFixture();

@@ -100,14 +100,14 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'nobody begins a slot for 20 minutes',
+    'a scheduled backup is 20 minutes late to start',
     ['toy-1_SCHEDULE_SILENT'],
     () => {
       fixture.now = new Date('2026-11-01T12:20:00Z');
     },
   ],
   [
-    'a run is refused since its positions contradict its order',
+    'a backup fails because its ledger positions are inconsistent',
     ['toy-1_ORDER_VIOLATED'],
     async () => {
       const now = () => new Date('2026-11-01T12:01:00Z');
@@ -128,7 +128,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'the newest backup was taken in another order than its ledger demands',
+    'the newest backup was taken in the wrong order',
     ['toy-1_ORDER_VIOLATED'],
     async () => {
       const head = await readManifest(fixture.vault, 'toy-1', 2);
@@ -139,7 +139,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'the newest backup says nothing of its positions',
+    'the newest backup has no ledger positions',
     ['toy-1_SET_UNPROVEN'],
     async () => {
       await sealAt(12, { ...healthy, app: { status: 'unknown', reason: 'a new schema' } });
@@ -156,7 +156,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'an artifact of the newest backup is gone',
+    'a file of the newest backup is gone',
     ['toy-1_SET_DAMAGED'],
     () => {
       fixture.s3.memory.objects.delete(`toy-net/sets/toy-1/runs/${slotOf(8)}/1/app.bin`);
@@ -168,12 +168,12 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     () => damage('sets/toy-1/manifests/00000002.json', 'spreadSeconds'),
   ],
   [
-    'a receipt of the newest backup was changed',
+    'the newest backup’s metadata was changed',
     ['toy-1_SET_DAMAGED'],
     () => damage(`sets/toy-1/runs/${slotOf(8)}/1/receipts/ledger.end.json`, 'size'),
   ],
   [
-    'a secret that captures sign in with is being deleted',
+    'a secret that backups sign in with is being deleted',
     ['toy-1_IDENTITY_UNREADABLE'],
     () => {
       fixture.account.secrets.set(CREDENTIALS, { deleted: new Date(), versions: { one: ['AWSCURRENT'] } });
@@ -187,14 +187,14 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'secrets cannot be looked at',
+    'secrets cannot be inspected',
     ['toy-1_IDENTITY_UNREADABLE'],
     () => {
       fixture.account.denied.add('DescribeSecret');
     },
   ],
   [
-    'the envelope key is on its way to deletion',
+    'the envelope key is pending deletion',
     ['KEY_ENDANGERED'],
     () => {
       fixture.account.keys.set(KEYS[1] ?? '', { state: 'PendingDeletion', deletion: new Date('2026-11-08T00:00:00Z') });
@@ -222,7 +222,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'keys cannot be looked at',
+    'KMS keys cannot be inspected',
     ['KEY_ENDANGERED'],
     () => {
       fixture.account.denied.add('DescribeKey');
@@ -239,7 +239,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'the quota is not told',
+    'the snapshot quota cannot be read',
     ['SNAPSHOT_QUOTA'],
     () => {
       fixture.rds.onCall(({ action }) =>
@@ -248,14 +248,14 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     },
   ],
   [
-    'the key that signs is on its way to deletion, so that nothing can be proved',
+    'the signing key is pending deletion, so that nothing can be verified',
     ['KEY_ENDANGERED', 'WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', ...RPO],
     () => {
       fixture.account.keys.set(KEYS[0] ?? '', { state: 'PendingDeletion' });
     },
   ],
   [
-    'the vault refuses to be read',
+    'the vault denies reads',
     ['WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT', ...RPO],
     () => {
       for (const operation of ['ListObjectsV2', 'GetObject'] as const) {
@@ -292,7 +292,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold')).toEqual([]);
   });
 
-  test.each(faults)('%s: the monitoring Lambda raises the alarms %j', async (_, expected, fault) => {
+  test.each(faults)('if %s, the monitoring Lambda raises the alarms %j', async (_, expected, fault) => {
     await sealAt(4);
     await sealAt(8);
     await fault();

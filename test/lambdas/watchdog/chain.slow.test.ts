@@ -102,7 +102,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'a run was just sealed, but without blocks that are old',
+    'a backup has just finished, but left old blocks unsaved',
     ['chain_RPO_EXCEEDED'],
     async () => {
       history.node.chain = await extendChain(history.node.chain, 10, buildBranch(5, 1));
@@ -111,7 +111,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'a validator stands still at the history’s last block',
+    'a validator is stuck at the last backed-up block',
     ['CONSENSUS_STALLED'],
     async () => {
       history.node.chain = await extendChain(history.node.chain, 10, buildBranch(5, 1));
@@ -121,21 +121,21 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'nobody begins a slot for 20 minutes',
+    'a scheduled backup is 20 minutes late to start',
     ['SCHEDULE_SILENT'],
     () => {
       fixture.now = new Date('2026-11-01T12:20:00Z');
     },
   ],
   [
-    'no run has been sealed for longer than one and a half periods',
+    'no backup has finished for over one and a half intervals',
     ['SCHEDULE_SILENT', 'chain_RPO_EXCEEDED'],
     () => {
       fixture.now = new Date('2026-11-01T17:30:00Z');
     },
   ],
   [
-    'nothing is begun and sealed for a day of a chain that was switched off',
+    'a disabled chain has no backup for a day',
     [],
     async () => {
       await set({ enabled: false }, '2026-11-01T09:00:00Z');
@@ -143,7 +143,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'nothing for nine and a half hours, where it was set to once a day',
+    'a chain with daily backups has none for nine and a half hours',
     [],
     async () => {
       await set({ timesADay: 1 }, '2026-11-01T09:00:00Z');
@@ -151,7 +151,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'the one slot of the day is begun by nobody, nor the next day’s',
+    'a chain misses two daily backups in a row',
     ['SCHEDULE_SILENT', 'chain_RPO_EXCEEDED'],
     async () => {
       await set({ timesADay: 1 }, '2026-11-01T09:00:00Z');
@@ -159,7 +159,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'nothing yet since it was switched on again an hour ago, after a week',
+    'a chain re-enabled an hour ago has no new backup yet',
     [],
     async () => {
       await set({ enabled: false }, '2026-11-01T09:00:00Z');
@@ -168,7 +168,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     },
   ],
   [
-    'nothing since it was switched on ten hours ago',
+    'a chain enabled ten hours ago has no backup since',
     ['SCHEDULE_SILENT', 'chain_RPO_EXCEEDED'],
     async () => {
       await set({ enabled: false }, '2026-11-01T09:00:00Z');
@@ -182,15 +182,15 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     () => remove('block-4-7.rlp'),
   ],
   [
-    'a record of the newest run is gone',
+    'a metadata record of the newest run is gone',
     ['SET_DAMAGED', 'chain_RPO_EXCEEDED'],
     () => remove('records/2026-11-01T08:00:00Z-block-8-9'),
   ],
   ['no manifest is signed by our key', ['SET_DAMAGED', 'chain_RPO_EXCEEDED'], () => remove('.sig')],
 ];
 
-describe('the watchdog over a chain', () => {
-  test.each(faults)('%s: the monitoring Lambda raises the alarms %j', async (_, expected, act) => {
+describe('monitoring a chain’s backups', () => {
+  test.each(faults)('if %s, the monitoring Lambda raises the alarms %j', async (_, expected, act) => {
     await act();
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());

@@ -413,7 +413,7 @@ const createParameter = (stack: Stack) => new CfnParameter(stack, 'Given').value
 
 test.each<[string, (stack: Stack) => object, RegExp]>([
   ['no nodes', () => ({ nodes: undefined }), /`nodes` is missing/],
-  ['an empty place among the nodes', () => ({ nodes: [undefined] }), /nodes\[0\] is not a node/],
+  ['an empty entry in the list of nodes', () => ({ nodes: [undefined] }), /nodes\[0\] is not a node/],
   ['a misspelt prop', () => ({ secondvault: secondVault }), /`secondvault` is not a prop.*"secondVault"/s],
   ['a misspelt prop of a node', withNode(() => ({ evry: Duration.hours(1) })), /`nodes\[0\]\.evry`.*"every"/s],
   ['null as settings', () => ({ settings: null }), /`settings` has the wrong type/],
@@ -443,7 +443,7 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
     withNode(() => ({ every: Duration.hours(Token.asNumber(Fn.ref('Hours'))) })),
     /nodes\[0\]\.every is a token/,
   ],
-  ['an interval that no schedule has', withNode(() => ({ every: Duration.minutes(7) })), /nodes\[0\]\.every: /],
+  ['an interval that cannot be scheduled', withNode(() => ({ every: Duration.minutes(7) })), /nodes\[0\]\.every: /],
   ['an unknown ledger', withNode(() => ({ protocol: 'kanton' })), /did you mean canton/],
   [
     'a bucket as a database',
@@ -519,7 +519,7 @@ test.each<[string, (stack: Stack) => object, RegExp]>([
     }),
     /Replica is a replica/,
   ],
-  ['the secret that RDS makes', withDatabase((stack) => ({ database: createInstance(stack).secret })), /JSON secret/],
+  ['an RDS-generated secret', withDatabase((stack) => ({ database: createInstance(stack).secret })), /JSON secret/],
   [
     'the value of a secret',
     () => ({ settings: { notify: { emails: [SecretValue.secretsManager('a').unsafeUnwrap()] } } }),

@@ -32,7 +32,7 @@ function copying(turn: (n: number) => boolean, look: (n: number) => boolean = ()
   return { run, turns: () => turns, looks };
 }
 
-describe('a run of the copy', () => {
+describe('the off-site copy workflow', () => {
   test('the off-site copy workflow repeats until everything is copied, and then succeeds', async () => {
     const { run, turns } = copying((n) => n === 5);
     await run();

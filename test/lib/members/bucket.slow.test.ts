@@ -16,11 +16,11 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const plain: MemberBucketProps = { network: 'acme', member: 'bank-c', operatorAccount: OPERATOR };
 const VARIANTS: readonly (readonly [string, MemberBucketProps])[] = [
-  ['nothing asked for', plain],
+  ['default options', plain],
   ['a new key, a lock and reads', { ...plain, key: 'new', lock: { mode: 'COMPLIANCE', days: 365 }, reads: true }],
-  ['a key that there is', { ...plain, key: KEY, lock: { mode: 'GOVERNANCE', days: 1 } }],
-  ['a name of its own', { ...plain, bucket: 'bank-c-ledger' }],
-  ['an account-regional name of its own', { ...plain, bucket: BUCKET.replace('ledgerhold', 'mine') }],
+  ['an existing key', { ...plain, key: KEY, lock: { mode: 'GOVERNANCE', days: 1 } }],
+  ['a custom name', { ...plain, bucket: 'bank-c-ledger' }],
+  ['a custom account-regional name', { ...plain, bucket: BUCKET.replace('ledgerhold', 'mine') }],
 ];
 
 /** Principals, actions and resources may stand alone or in a list, and statements in any order of their parts. */

@@ -20,7 +20,7 @@ describe('an upgrade of a synchronizer', () => {
   });
 });
 
-describe('commands are safe again after two waits', () => {
+describe('a restored participant’s progress', () => {
   const facts = (tables: Readonly<Record<string, FactRow[]>>): Facts =>
     Object.fromEntries(
       Object.entries(tables).map(([name, rows]) => [name, [{ schema: 'public', status: 'rows', rows }]]),

@@ -132,11 +132,11 @@ describe('a Canton node’s ledger position', () => {
 
   test.each([
     [
-      'the least watermark of the instances that are online',
+      'the lowest watermark of its online instances',
       instances(['190', 't'], ['180', 't'], ['110', 'f']),
       '180',
     ],
-    ['the largest one after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
+    ['the highest watermark after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
   ])('a sequencer’s ledger position is %s', (_, facts, value) => {
     const blocks = value === '190' ? { seq_block_height: buildRows() } : {};

@@ -100,12 +100,12 @@ describe('a file of blocks', () => {
   });
 
   test.each([
-    ['garbage that is no list', Uint8Array.of(1, 2, 3)],
+    ['garbage that is not an RLP list', Uint8Array.of(1, 2, 3)],
     ['zeros', new Uint8Array(1000)],
-    ['a list that is no block', Uint8Array.of(0xc1, 0x01)],
-    ['a head that claims more than any block has', Uint8Array.of(0xfb, 0xff, 0xff, 0xff, 0xff)],
-    ['a head that claims more than a file can hold', Uint8Array.of(0xff, 1, 1, 1, 1, 1, 1, 1, 1)],
-    ['half a head', Uint8Array.of(0xf9, 0x01)],
+    ['an RLP list that is not a block', Uint8Array.of(0xc1, 0x01)],
+    ['an RLP length larger than any block', Uint8Array.of(0xfb, 0xff, 0xff, 0xff, 0xff)],
+    ['an RLP length larger than any file', Uint8Array.of(0xff, 1, 1, 1, 1, 1, 1, 1, 1)],
+    ['half an RLP length prefix', Uint8Array.of(0xf9, 0x01)],
   ])('a block file followed by %s is reported as damaged there', (_what, garbage) => {
     const { problems } = verify(file, garbage);
     expect(problems).toHaveLength(1);

@@ -41,9 +41,9 @@ describe('an hsm_secret', () => {
   test.each([
     ['nothing', Buffer.alloc(0)],
     ['zeros', Buffer.alloc(32)],
-    ['a part of it', randomBytes(31)],
+    ['only part of a secret', randomBytes(31)],
     ['eleven words', words(ABANDON.slice(0, -6))],
-    ['words on lines', words(ABANDON.replaceAll(' ', '\n'))],
+    ['one word per line', words(ABANDON.replaceAll(' ', '\n'))],
     ['a database', Buffer.from('SQLite format 3\0'.repeat(10))],
   ])('a file with %s is not accepted as an hsm_secret', (_, bytes) => {
     expect(detectSecretFormat(bytes)).toBeUndefined();

@@ -33,7 +33,7 @@ const onAws = { account: '111111111111', region: 'eu-central-1' };
 test.each([
   ['whose password is on this machine', { auth: node.auth }, 'ARN'],
   ['without TLS at a public address', { rpc: 'http://node.example.com:6446' }, 'https'],
-  ['whose wallet is captured from its disk too', { walletFolder: '/dev/shm' }, 'wallet-file and wallet-dump'],
+  ['whose wallet file is backed up too', { walletFolder: '/dev/shm' }, 'wallet-file and wallet-dump'],
 ])('config validation and the CDK stack both refuse a MultiChain node %s on AWS', (_, changes, result) => {
   const config = configOf({ ...deployable, ...changes });
   expect(() => buildBackupProps(Config.parse(config))).toThrow(

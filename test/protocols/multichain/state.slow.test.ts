@@ -60,7 +60,7 @@ describe('a replica that a backup stops', () => {
   test.each([
     ['a stop command that does nothing', { stop: 'true', more: 'stopWithin: 1 second' }, 'REPLICA_NOT_STOPPED'],
     ['a stop command that fails', { stop: 'false', more: 'stopWithin: 1 second' }, 'COMMAND_FAILED'],
-    ['a gate that does not close', { more: 'gate: { close: "false", open: "true" }' }, 'COMMAND_FAILED'],
+    ['a failing command to lock clients out', { more: 'gate: { close: "false", open: "true" }' }, 'COMMAND_FAILED'],
   ])('a failed backup leaves the MultiChain replica running after %s', async (_what, commands, code) => {
     await fixture.configure(commands);
     expect(await fixture.json('backup')).toMatchObject({ code });
@@ -149,7 +149,7 @@ describe('a backup that is killed', () => {
   };
 
   test.each([
-    ['while the gate closes', () => existsSync(at('closed')), 'doctor'],
+    ['while clients are being locked out', () => existsSync(at('closed')), 'doctor'],
     ['while the node is told to stop', () => existsSync(at('stopping')), 'backup'],
     ['when the node has ended', async () => !(await fixture.isRunning()), 'doctor'],
     ['while it copies', isCopying, 'serve --once'],

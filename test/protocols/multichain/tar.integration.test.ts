@@ -66,8 +66,8 @@ describe('a tar archive of a data folder', () => {
   });
 
   test.each([
-    ['is cut', (bytes: Buffer) => bytes.subarray(0, -512)],
-    ['goes on after its end', (bytes: Buffer) => Buffer.concat([bytes, bytes])],
+    ['is truncated', (bytes: Buffer) => bytes.subarray(0, -512)],
+    ['has trailing bytes', (bytes: Buffer) => Buffer.concat([bytes, bytes])],
     ['has a changed header', (bytes: Buffer) => Buffer.concat([Buffer.from('x'), bytes.subarray(1)])],
   ])('a tar archive is damaged if it %s', (_what, change) => {
     expect(() => read(change(archive(files)))).toThrow(expect.objectContaining({ name: 'TarDamaged' }));

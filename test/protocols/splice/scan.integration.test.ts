@@ -63,8 +63,8 @@ describe('fetchScanFacts', () => {
   });
 
   test.each([
-    ['a page', '<html>'],
-    ['another form', { domains: [] }],
+    ['a web page', '<html>'],
+    ['unexpected JSON', { domains: [] }],
     ['null', 'null'],
   ])('the synchronizer is unknown if Splice Scan’s response is malformed (%s)', async (_, answer) => {
     const form = 'unavailable: the answer of Scan has an unknown form';
@@ -102,8 +102,8 @@ describe('describeSynchronizerChange', () => {
   });
 
   test.each([
-    ['the backup does not tell', {}, now],
-    ['the backup could not be told', set('unavailable: Scan answered 503'), now],
+    ['the backup has no synchronizer serial', {}, now],
+    ['Scan was unavailable during the backup', set('unavailable: Scan answered 503'), now],
     ['Scan does not answer', set('1'), { ...now, serial: 'unavailable: HostUnreachable' }],
   ])('no synchronizer change is reported if %s', (_, facts, scan) => {
     expect(describeSynchronizerChange(facts, scan)).toBeUndefined();

@@ -22,7 +22,7 @@ export async function runCommand<T>(
       clock: process,
       signal: new AbortController().signal,
       childEnv: {},
-      report: ({ message }) => void (sim.isVerbose && sim.story.push(`    ${message}`)),
+      report: ({ message }) => void (sim.isVerbose && sim.logLines.push(`    ${message}`)),
       resolvePath: loaded.path,
       formatCommand: (argv) => ['ledgerhold', ...argv].join(' '),
     },

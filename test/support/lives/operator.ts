@@ -28,13 +28,13 @@ export async function runCheckedCommand<T>(
 ): Promise<T | undefined> {
   sim.trueTime += MINUTE;
   sim.log(name);
-  const line = sim.story.length - 1;
+  const line = sim.logLines.length - 1;
   const known = new Set(sim.backups.values());
   const assertCopiesIntact = watchGoodCopies(sim, { isCatchUp: name === 'catch-up' });
   const result = await runCommand(sim, useCase, killAfterChanges);
   const created = [...sim.backups.values()].filter((each) => !known.has(each)).map(({ id }) => `created ${id}`);
   const notes = [...created, ...(hasSucceeded(result) ? [] : [describeFailure(result)])];
-  if (notes.length > 0) sim.story[line] += `: ${notes.join(', ')}`;
+  if (notes.length > 0) sim.logLines[line] += `: ${notes.join(', ')}`;
   if (notes.includes('killed')) sim.count('command: killed');
   assertCopiesIntact();
   return hasSucceeded(result) ? result : undefined;
@@ -50,7 +50,7 @@ export const backUp = (sim: Simulation, node: string, killAfterChanges?: number)
 
 export async function catchUp(sim: Simulation, request: CatchUpRequest, killAfterChanges?: number) {
   const result = await runCheckedCommand(sim, 'catch-up', (ctx) => catchUpVault(ctx, request), killAfterChanges);
-  for (const error of result?.errors ?? []) sim.story.push(`    ${describeFailure(error)}`);
+  for (const error of result?.errors ?? []) sim.logLines.push(`    ${describeFailure(error)}`);
   return result?.errors ?? [];
 }
 

@@ -121,7 +121,7 @@ function installMachine(): void {
     listConfiguredCheckedNodes,
     (real) => (ctx, prepare) => real(ctx, prepare, new Date(running.sim.startedAt)),
   );
-  replaceFunction(createLeaseHolderId, () => () => `process-${running.sim.story.length}`);
+  replaceFunction(createLeaseHolderId, () => () => `process-${running.sim.logLines.length}`);
   replaceFunction(isHolderProcessCertainlyDead, () => (holder) => holder !== createLeaseHolderId());
   replaceFunction(createDeadMansSwitchPorts, () => () => ({
     ping: async () => void Object.assign(running.sim, { hasPinged: true }),

@@ -21,7 +21,7 @@ export interface Simulator {
 /** Starts worker threads, because the product runs several times faster there than in Jest's sandbox. */
 export async function startSimulator(workerCount: number): Promise<Simulator> {
   // Below node_modules, the bundle finds the packages that it imports.
-  const file = join(import.meta.dirname, `../../../node_modules/.cache/lives/${randomUUID()}.mjs`);
+  const file = join(import.meta.dirname, `../../../node_modules/.cache/simulation/${randomUUID()}.mjs`);
   await bundleWorker(file);
   const resourceLimits = { maxYoungGenerationSizeMb: 192 };
   const workers = Array.from({ length: workerCount }, () => new Worker(file, { resourceLimits }));
@@ -33,12 +33,12 @@ export async function startSimulator(workerCount: number): Promise<Simulator> {
   return {
     run: async (seeds, { onProgress, ...options } = {}) => {
       const waiting = [...seeds];
-      const sum: Outcome = { lives: 0, failures: [], counts: {} };
+      const sum: Outcome = { scenarios: 0, failures: [], counts: {} };
       const work = async (worker: Worker) => {
         while (waiting.length > 0 && (options.bug === undefined || sum.failures.length === 0)) {
           worker.postMessage({ ...options, seeds: waiting.splice(0, BATCH_SIZE) } satisfies Job);
-          const [{ lives, failures, counts }] = (await once(worker, 'message')) as [Outcome];
-          sum.lives += lives;
+          const [{ scenarios, failures, counts }] = (await once(worker, 'message')) as [Outcome];
+          sum.scenarios += scenarios;
           sum.failures.push(...failures);
           for (const [name, count] of Object.entries(counts)) sum.counts[name] = (sum.counts[name] ?? 0) + count;
           onProgress?.(sum);
@@ -51,5 +51,5 @@ export async function startSimulator(workerCount: number): Promise<Simulator> {
   };
 }
 
-export const formatFailure = ({ seed, oracle, story }: Outcome['failures'][number]): string =>
-  [`SEED=${seed} breaks "${oracle}":`, ...story].join('\n  ');
+export const formatFailure = ({ seed, oracle, logLines }: Outcome['failures'][number]): string =>
+  [`SEED=${seed} breaks "${oracle}":`, ...logLines].join('\n  ');

@@ -11,7 +11,7 @@ import { CHAIN, DAY, OracleViolation, Simulation } from './simulation.ts';
 export interface Failure {
   readonly seed: number;
   readonly oracle: string;
-  readonly story: readonly string[];
+  readonly logLines: readonly string[];
 }
 
 /** Runs one scenario: backups with faults between them, then recovery. Resolves to the first violated invariant. */
@@ -22,7 +22,7 @@ export async function runScenario(
 ): Promise<Failure | undefined> {
   const sim = new Simulation(seed, counts, isVerbose);
   const { random } = sim;
-  sim.story.push(JSON.stringify(sim.setup));
+  sim.logLines.push(JSON.stringify(sim.setup));
   try {
     if (sim.setup.nodes.includes(CHAIN) && random.chance(0.7)) await addMember(sim);
     await serve(sim);
@@ -40,7 +40,7 @@ export async function runScenario(
   } catch (error) {
     const isBroken = error instanceof OracleViolation;
     const end = isBroken ? error.message : String((error as Error).stack ?? error);
-    return { seed, oracle: isBroken ? error.oracle : 'no crash', story: [...sim.story, end] };
+    return { seed, oracle: isBroken ? error.oracle : 'no crash', logLines: [...sim.logLines, end] };
   }
 }
 
@@ -83,7 +83,7 @@ async function serve(sim: Simulation, killAfterChanges?: number): Promise<Proble
   const { assessment, errors } = result;
   for (const error of errors) if (!(error instanceof LedgerholdError)) throw error;
   const failures = errors as readonly LedgerholdError[];
-  sim.story.push(`    ${[describeStatus(assessment), ...new Set(failures.map(({ name }) => name))].join(', ')}`);
+  sim.logLines.push(`    ${[describeStatus(assessment), ...new Set(failures.map(({ name }) => name))].join(', ')}`);
   if (sim.hasPinged && assessment.needsAttention) sim.fail(RESTORES, 'the switch is pinged without green');
   assertBackupsAreOnTime(sim);
   await assertStatusIsTrue(sim, assessment);

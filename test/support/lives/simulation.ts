@@ -86,7 +86,7 @@ interface ManifestFields {
 export class Simulation {
   readonly random: SeededRandom;
   readonly setup: Setup;
-  readonly story: string[] = [];
+  readonly logLines: string[] = [];
   readonly #counts: Record<string, number>;
   readonly isVerbose: boolean;
 
@@ -188,7 +188,7 @@ export class Simulation {
   }
 
   log(line: string): void {
-    this.story.push(`${new Date(this.trueTime).toISOString().slice(0, 16)} ${line}`);
+    this.logLines.push(`${new Date(this.trueTime).toISOString().slice(0, 16)} ${line}`);
   }
 
   fail(oracle: string, message: string): never {

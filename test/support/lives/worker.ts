@@ -12,14 +12,14 @@ export interface Job {
 }
 
 export interface Outcome {
-  lives: number;
+  scenarios: number;
   readonly failures: Failure[];
   /** How often each event happened and each oracle judged. */
   readonly counts: Record<string, number>;
 }
 
 async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> {
-  const outcome: Outcome = { lives: 0, failures: [], counts: {} };
+  const outcome: Outcome = { scenarios: 0, failures: [], counts: {} };
   // Starts at 0, so that the counts show an event that never happens.
   for (const name of Object.keys(EVENTS)) outcome.counts[`event: ${name}`] = 0;
   // Stack traces cost a twentieth of the time.
@@ -27,7 +27,7 @@ async function runJob({ seeds, bug, isVerbose = false }: Job): Promise<Outcome> 
   const removeBug = bug && BUGS[bug]();
   for (const seed of seeds) {
     const failure = await runScenario(seed, outcome.counts, isVerbose);
-    outcome.lives += 1;
+    outcome.scenarios += 1;
     if (failure !== undefined) outcome.failures.push(failure);
     if (failure !== undefined && bug !== undefined) break;
   }

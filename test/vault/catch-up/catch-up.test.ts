@@ -164,9 +164,9 @@ describe('catching up a vault that was rolled back', () => {
   });
 
   test.each([
-    ['follows the copy’s', [4], 2, 'toy-1/4'],
+    ['is renumbered after the off-site backups', [4], 2, 'toy-1/4'],
     ['has expired', [4, 5], 1, undefined],
-    ['stays in the fork', [3.5], 2, undefined],
+    ['is set aside as diverged', [3.5], 2, undefined],
   ])('resyncing from the off-site vault keeps the restore log of a local backup that %s', async (_, own, kept, set) => {
     const { vault, second } = await createOlderVault();
     await backUp(vault, own);

@@ -252,7 +252,7 @@ describe('protection against a tampered vault', () => {
       '-----BEGIN PRIVATE KEY-----\nsecret\n-----END PRIVATE KEY-----\n',
     ],
     ['a public key under the name of another', 'keys/%.pem', generateKeys().publicKey],
-    ['an endorsement that is none', 'keys/%.endorsed-by-%.sig', 'secret'],
+    ['an invalid key endorsement', 'keys/%.endorsed-by-%.sig', 'secret'],
   ])('%s is reported, and stops uploads to consortium members', async (_, name, text) => {
     const { vault, run, storeOf, held } = await fixture();
     const key = name.replaceAll('%', 'a'.repeat(64));

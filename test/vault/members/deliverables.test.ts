@@ -68,7 +68,7 @@ async function taken(units: AsyncIterable<DeliveryUnit>, meanwhile = async (_seq
   return { seqs };
 }
 
-describe('the manifests after a cursor', () => {
+describe('listing the manifests that a member lacks', () => {
   test('uploads to consortium members prefetch up to eight manifests', async () => {
     const { units, furthest } = await chainOf(30);
     const given = units();
@@ -112,7 +112,7 @@ describe('the manifests after a cursor', () => {
     ['its signature is missing', (key: string) => key.startsWith(manifestKey(6).replace('.json', '-'))],
     ['its record is missing', (key: string) => key.includes('records/slot-6-')],
     ['its agreement is missing', (key: string) => key.includes('runs/slot-6/')],
-  ])('prefetching manifests stops and reports damage where %s', async (_, isLost) => {
+  ])('prefetching manifests stops and reports damage at a backup if %s', async (_, isLost) => {
     const { units, memory } = await chainOf(12);
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());

@@ -50,7 +50,7 @@ const receipt = (n: number): string => getDeliveryReceiptKey('bank-a', n);
 
 const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown, named: string])[] = [
   [
-    'whose signature is another’s',
+    'with another entry’s signature',
     async ({ vault, json }) => {
       const bytes = vault.objects.get(receipt(3)) ?? new Uint8Array();
       vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), await createToySigner().sign(bytes));
@@ -59,7 +59,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
     'the signature of deliveries/bank-a/00000003.json does not match',
   ],
   [
-    'whose signature is no signature',
+    'with a malformed signature',
     ({ vault }) => {
       const bytes = vault.objects.get(receipt(3)) ?? new Uint8Array();
       vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), Buffer.from('signed'));
@@ -77,12 +77,12 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
     'the signature of deliveries/bank-a/00000003.json does not match',
   ],
   [
-    'that was signed again by a key that is not there',
+    'that was re-signed by an unknown key',
     ({ json, signAgain }) => signAgain(receipt(3), json(receipt(3)), createToySigner()),
     'whose key is not in the vault',
   ],
   [
-    'that was signed again under a key file that is not that key',
+    'that was re-signed under a mismatched key file',
     async ({ vault, json, signAgain }) => {
       const signer = createToySigner();
       const other = createToySigner();
@@ -92,7 +92,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
     'whose key is not in the vault',
   ],
   [
-    'behind one that was signed again by a key that is there',
+    'after one that was re-signed by a known key',
     async ({ vault, json, signAgain }) => {
       const signer = createToySigner();
       await storeSignerPublicKey(vault, signer);
@@ -101,7 +101,7 @@ const BAD: readonly (readonly [what: string, spoil: (fixture: World) => unknown,
     'deliveries/bank-a/00000003.json does not refer to the document before it',
   ],
   [
-    'behind one that is missing',
+    'after a missing one',
     ({ vault }) => vault.objects.delete(receipt(2)),
     'deliveries/bank-a/00000002.json is missing',
   ],

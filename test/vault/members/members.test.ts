@@ -44,7 +44,7 @@ describe('the registry of members', () => {
 
   test.each([
     ['edited', (version: object) => ({ ...version, by: 'nobody' })],
-    ['taken away', () => undefined],
+    ['deleted', () => undefined],
   ])('an earlier version of a consortium member’s settings is refused if it was %s', async (_, edit) => {
     const { vault, join } = createDeliveryFixture();
     await join('bank-a');

@@ -100,7 +100,7 @@ const proofAgain =
 
 const WRONG: readonly Wrong[] = [
   ['a receipt removed in the middle', (all) => all.delete(receipt(3)), 'LINK_MISSING', receipt(3)],
-  ['a proof removed in the middle', (all) => all.delete(proof(3)), 'LINK_MISSING', proof(3)],
+  ['an audit result removed in the middle', (all) => all.delete(proof(3)), 'LINK_MISSING', proof(3)],
   [
     'a receipt swapped with another member’s',
     (all) => void all.set(receipt(2), all.get(receipt(2, 'bank-b')) ?? Buffer.of()),
@@ -136,13 +136,13 @@ const WRONG: readonly Wrong[] = [
     receipt(2),
   ],
   [
-    'a receipt that cites another one',
+    'a receipt with a broken hash link',
     again(receipt(3), () => ({ previous: 'a'.repeat(64) })),
     'LINK_BROKEN',
     receipt(3),
   ],
   [
-    'an object that is listed twice and counted so, by who has the key',
+    'a validly signed receipt that counts an object twice',
     again(receipt(4), ({ delivered: [first, ...rest], totals }) => ({
       delivered: first === undefined ? [] : [first, ...rest, first],
       totals: addDeliveryTotals(totals, first === undefined ? [] : [first]),
@@ -151,7 +151,7 @@ const WRONG: readonly Wrong[] = [
     receipt(4),
   ],
   [
-    'a stray far behind all receipts',
+    'a stray receipt with a huge number',
     (all) => void all.set(receipt(99_999_999), Buffer.of()),
     'LINK_MISSING',
     receipt(5),
@@ -159,7 +159,7 @@ const WRONG: readonly Wrong[] = [
   ['a receipt of an earlier registration', again(receipt(4), () => ({ since: 1 })), 'LINK_BROKEN', receipt(4)],
   ...(['objects', 'files', 'bytes', 'unproven'] as const).map(
     (name): Wrong => [
-      `totals with other ${name}, by who has the key`,
+      `a validly signed receipt with a wrong total of ${name}`,
       again(receipt(3), ({ totals }) => ({ totals: { ...totals, [name]: totals[name] + 1 } })),
       'TOTALS_WRONG',
       receipt(3),
@@ -167,7 +167,7 @@ const WRONG: readonly Wrong[] = [
   ),
   ...(['size', 'sha256', 'kind'] as const).map(
     (name): Wrong => [
-      `an object with another ${name}, by who has the key`,
+      `a validly signed receipt with an object’s wrong ${name}`,
       again(receipt(2), ({ delivered }) => {
         const other = { size: 77, sha256: 'b'.repeat(64), kind: 'seal' }[name];
         return { delivered: delivered.map((each) => (each.kind === 'file' ? { ...each, [name]: other } : each)) };
@@ -177,7 +177,7 @@ const WRONG: readonly Wrong[] = [
     ],
   ),
   [
-    'a document with another size, by who has the key',
+    'a validly signed receipt with a document’s wrong size',
     again(receipt(2), ({ delivered }) => ({
       delivered: delivered.map((each) => (each.key.includes('agreement') ? { ...each, size: each.size + 1 } : each)),
     })),
@@ -185,7 +185,7 @@ const WRONG: readonly Wrong[] = [
     receipt(2),
   ],
   [
-    'a public key with another digest, by who has the key',
+    'a validly signed receipt with a public key’s wrong digest',
     again(receipt(2), ({ delivered }) => ({
       delivered: delivered.map((each) => (each.key.startsWith('keys/') ? { ...each, sha256: 'c'.repeat(64) } : each)),
     })),
@@ -193,13 +193,13 @@ const WRONG: readonly Wrong[] = [
     receipt(2),
   ],
   [
-    'a cursor that goes back, by who has the key',
+    'a validly signed receipt whose progress goes backwards',
     again(receipt(4), ({ cursors }) => ({ cursors: { consortium: cursors['consortium'] } })),
     'CURSOR_WRONG',
     receipt(4),
   ],
   [
-    'a cursor at another manifest, by who has the key',
+    'a validly signed receipt that names the wrong manifest',
     again(receipt(3), ({ cursors }) => ({
       cursors: { ...cursors, second: { ...cursors['second'], sha256: 'd'.repeat(64) } },
     })),
@@ -207,32 +207,32 @@ const WRONG: readonly Wrong[] = [
     receipt(3),
   ],
   [
-    'a cursor with another last block, by who has the key',
+    'a validly signed receipt that names the wrong last block',
     again(receipt(4), ({ cursors }) => ({ cursors: { ...cursors, second: { ...cursors['second'], block: 77 } } })),
     'CURSOR_WRONG',
     receipt(4),
   ],
   [
-    'a cursor before an object that no receipt lists, by who has the key',
+    'a validly signed receipt that skips a file',
     again(receipt(3), ({ delivered }) => ({ delivered: delivered.filter(({ key }) => !key.endsWith('.rlp')) })),
     'CURSOR_WRONG',
     receipt(3),
   ],
   [
-    'keys that were not delivered, by who has the key',
+    'a validly signed receipt that lists keys never sent',
     again(receipt(4), ({ trust }) => ({ trust: [...trust, `keys/${'e'.repeat(64)}.pem`] })),
     'TRUST_WRONG',
     receipt(4),
   ],
-  ['keys that are not there any more', again(receipt(4), () => ({ trust: [] })), 'TRUST_WRONG', receipt(4)],
-  ['a proof of an earlier day', proofAgain(proof(4), ({ day }) => ({ day: day - 7 })), 'READ_BACK_WRONG', proof(4)],
+  ['a receipt that drops keys sent earlier', again(receipt(4), () => ({ trust: [] })), 'TRUST_WRONG', receipt(4)],
+  ['an audit result whose date goes backwards', proofAgain(proof(4), ({ day }) => ({ day: day - 7 })), 'READ_BACK_WRONG', proof(4)],
   [
-    'a proof of days that were not read',
+    'an audit result that claims days never audited',
     proofAgain(proof(4), ({ receipts }) => ({ upTo: Array.from({ length: 7 }, () => receipts) })),
     'READ_BACK_WRONG',
     proof(4),
   ],
-  ['proofs of more than was unproven', proofAgain(proof(8), () => ({ proven: 1 })), 'READ_BACK_WRONG', proof(8)],
+  ['an audit result that claims too many verified files', proofAgain(proof(8), () => ({ proven: 1 })), 'READ_BACK_WRONG', proof(8)],
 ];
 
 describe('verifying deliveries to members', () => {

@@ -65,7 +65,7 @@ const elsewhere = { destination: { kind: 'folder', path: '/elsewhere' } };
 const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unknown, code: string, about: string])[] =
   [
     ['a missing version', (all) => all.delete(at(2)), 'LINK_MISSING', at(2)],
-    ['a stray far behind all versions', (all) => all.set(at(99_999_999), Buffer.of()), 'LINK_MISSING', at(4)],
+    ['a stray version with a huge number', (all) => all.set(at(99_999_999), Buffer.of()), 'LINK_MISSING', at(4)],
     ['an empty version', (all) => all.set(at(2), Buffer.of()), 'DOCUMENT_DAMAGED', at(2)],
     [
       'a version of another member',
@@ -74,7 +74,7 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
       at(1),
     ],
     [
-      'two versions in each other’s place',
+      'two swapped versions',
       (all) => {
         const one = all.get(at(1)) ?? Buffer.of();
         const two = all.get(at(2)) ?? Buffer.of();
@@ -94,7 +94,7 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
     ['a member without receipts, edited', rewriting(2, () => elsewhere, 'bank-c'), 'REGISTRY_WRONG', at(2, 'bank-c')],
     ['a registration that keeps an earlier one', rewriting(3, () => ({ what: 'register' })), 'REGISTRY_WRONG', at(3)],
     ['an invitation that keeps a destination', rewriting(3, () => ({ what: 'invite' })), 'REGISTRY_WRONG', at(3)],
-    ['a version that follows another one', rewriting(2, () => ({ previous: '7'.repeat(64) })), 'LINK_BROKEN', at(2)],
+    ['a version with a broken hash link', rewriting(2, () => ({ previous: '7'.repeat(64) })), 'LINK_BROKEN', at(2)],
   ];
 
 describe('the registry of members', () => {

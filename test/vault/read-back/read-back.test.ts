@@ -70,7 +70,7 @@ describe('re-reading stored backups', () => {
 
   test.each([
     ['a dump', DUMP],
-    ['a receipt', /one\/1\/receipts\/app\.end/],
+    ['a dump’s metadata', /one\/1\/receipts\/app\.end/],
     ['a manifest', /manifests\/00000001\.json/],
   ])('%s that has changed or is missing in one vault is put back from the other', async (_, pattern) => {
     const { vault, second, read, load } = await createBackups();
@@ -156,9 +156,9 @@ describe('re-reading a stored chain', () => {
   }
 
   test.each([
-    ['its first file', /one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/],
-    ['the record of that file', /records\/one-block-0-/],
-    ['the manifest of a run without a file', /manifests\/00000002\.json/],
+    ['a chain’s first block file', /one-block-0-[^/]*\.rlp(\.gz|\.zst)?$/],
+    ['a block file’s metadata', /records\/one-block-0-/],
+    ['a manifest without block files', /manifests\/00000002\.json/],
   ])('bit rot in %s is repaired within a month', async (_, pattern) => {
     const { vault, read, load } = await createChain();
     const before = listFiles(vault);

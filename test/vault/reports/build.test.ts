@@ -127,10 +127,10 @@ describe('the RPO', () => {
   };
 
   test.each([
-    ['one is missed', [0, 4, 12, 16, 20], 8, 2],
-    ['they stop', [0, 4, 8], 16, 10],
+    ['a backup is missed', [0, 4, 12, 16, 20], 8, 2],
+    ['backups stop', [0, 4, 8], 16, 10],
     ['the gap began before the period', [-10, 4, 8, 12, 16, 20], 14, 4],
-    ['there is none in the period', [-1], 25, 19],
+    ['there is no backup in the period', [-1], 25, 19],
   ])('the RPO is not met if %s', async (_, hours, worst, exceeded) => {
     expect(await assess(hours)).toMatchObject({
       result: 'not-met',
@@ -299,11 +299,11 @@ describe('restore tests', () => {
       undefined,
       'met',
     ],
-    ['it restored nothing', [[1, { rtoMilliseconds: 0 }]], undefined, 'unknown'],
-    ['only after the period', [[24.5, {}]], undefined, 'not-met'],
-    ['only before the period', [[-100, {}]], undefined, 'not-met'],
-    ['before the period, and not due again', [[-100, {}]], 30, 'met'],
-    ['before the period, and overdue', [[-100, {}]], 2, 'not-met'],
+    ['the test restored nothing', [[1, { rtoMilliseconds: 0 }]], undefined, 'unknown'],
+    ['the only test is after the period', [[24.5, {}]], undefined, 'not-met'],
+    ['the only test is before the period', [[-100, {}]], undefined, 'not-met'],
+    ['a test before the period, and none due since', [[-100, {}]], 30, 'met'],
+    ['a test before the period, and the next one overdue', [[-100, {}]], 2, 'not-met'],
   ] as const)(
     'the compliance report judges the restore test requirement correctly: %s',
     async (_, tests, restoreTestDays, result) => {

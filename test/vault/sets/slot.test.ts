@@ -49,7 +49,7 @@ class DyingVault extends MemoryVault {
   }
 }
 
-describe('the lease on a scheduled run', () => {
+describe('the lock on a scheduled run', () => {
   test('running the same scheduled backup twice is idempotent', async () => {
     const vault = new MemoryVault();
     await runToyBackup({ vault, keys }, SLOT);

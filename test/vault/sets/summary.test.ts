@@ -86,7 +86,7 @@ test('the retention cache file does not make a vault fail verification', async (
   expect([...small.objects.keys()].filter((key) => !isVaultKey(key))).toEqual([]);
 });
 
-describe('a summary is ignored', () => {
+describe('the retention cache is ignored', () => {
   test('retention ignores a cached backup list that is signed by an unknown key', async () => {
     const vault = small.copy();
     const { signer } = generateKeys();
@@ -98,7 +98,7 @@ describe('a summary is ignored', () => {
 
   test.each([
     ['changed', (summary: RetentionSummary) => toCanonicalBytes({ ...summary, open: [1, 2, 3] })],
-    ['no document', () => Buffer.from('{')],
+    ['not a valid document', () => Buffer.from('{')],
     ['too large', () => Buffer.alloc(5 * 2 ** 20)],
   ])('retention ignores a corrupt cached backup list (%s)', async (_, spoil) => {
     const vault = small.copy();
@@ -123,7 +123,7 @@ describe('a summary is ignored', () => {
   });
 });
 
-describe('after retention has written a summary', () => {
+describe('after retention has written its cache', () => {
   test('retention sees backups that were made after its cache was written', async () => {
     const vault = small.copy();
     await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
@@ -152,7 +152,7 @@ describe('after retention has written a summary', () => {
   test.each<[string, (vault: CountingVault) => unknown]>([
     ['a kept manifest is missing', (vault) => vault.remove(getManifestKey(node, 39))],
     ['a newer manifest is missing', (vault) => vault.remove(getManifestKey(node, 41))],
-    ['a tombstone has no manifest', (vault) => vault.overwrite(getTombstoneKey(node, 50), Buffer.from('{}'))],
+    ['a deletion record has no manifest', (vault) => vault.overwrite(getTombstoneKey(node, 50), Buffer.from('{}'))],
   ])('retention refuses to run if %s', async (_, spoil) => {
     const vault = small.copy();
     await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);

@@ -118,7 +118,7 @@ describe('a backup whose components share one snapshot', () => {
   });
 });
 
-describe('the verdict', () => {
+describe('the consistency of snapshots', () => {
   const law = toyProtocol.laws[0];
   if (law === undefined) throw new Error('the toy has a law');
   const second = { ...law, id: 'wallet-behind-ledger', lower: { role: 'wallet', counter: 'seen' } };

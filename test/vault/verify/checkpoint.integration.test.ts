@@ -113,18 +113,18 @@ describe('verifying from a checkpoint', () => {
   const proof = (change: (value: ReadBack) => object) => saying(getReadBackKey('bank-a', 7), change);
 
   test.each([
-    ['a manifest of an earlier slot', saying(getChainManifestKey('consortium', 7), () => ({ slot: 'slot-1' }))],
+    ['a manifest with an earlier scheduled time', saying(getChainManifestKey('consortium', 7), () => ({ slot: 'slot-1' }))],
     [
       'a manifest that removes an unknown record',
       saying<ChainManifest>(getChainManifestKey('consortium', 7), ({ agreement }) => ({ orphaned: [agreement] })),
     ],
-    ['a receipt that does not add up', receipt(({ totals }) => ({ totals: { ...totals, objects: 1 } }))],
+    ['a receipt with wrong totals', receipt(({ totals }) => ({ totals: { ...totals, objects: 1 } }))],
     ['a receipt that lists nothing', receipt(() => ({ delivered: [] }))],
-    ['a receipt that goes back', receipt(() => ({ cursors: {} }))],
-    ['a receipt of no registration', receipt(() => ({ since: 99 }))],
-    ['a receipt for another place', receipt(() => ({ destination: 'file:///elsewhere' }))],
+    ['a receipt whose progress goes backwards', receipt(() => ({ cursors: {} }))],
+    ['a receipt of an unknown registration', receipt(() => ({ since: 99 }))],
+    ['a receipt for another destination', receipt(() => ({ destination: 'file:///elsewhere' }))],
     [
-      'a receipt that lists what an early one has listed',
+      'a receipt that repeats an earlier one’s object',
       async (objects: Objects) => {
         const [first] = JSON.parse(
           Buffer.from(objects.get(getDeliveryReceiptKey('bank-a', 2)) ?? []).toString(),
@@ -132,9 +132,9 @@ describe('verifying from a checkpoint', () => {
         await receipt(({ delivered }) => ({ delivered: [...delivered, first] }))(objects);
       },
     ],
-    ['a proof that goes back', proof(() => ({ day: 1 }))],
-    ['a proof of more receipts than there are', proof(() => ({ receipts: 99 }))],
-    ['a proof of a damaged copy', proof(() => ({ fault: { name: 'TAMPERED', key: 'chain/x' } }))],
+    ['an audit result whose date goes backwards', proof(() => ({ day: 1 }))],
+    ['an audit result of more receipts than exist', proof(() => ({ receipts: 99 }))],
+    ['an audit result that reports a damaged copy', proof(() => ({ fault: { name: 'TAMPERED', key: 'chain/x' } }))],
   ])('an incremental verify finds a forgery made since its last run: %s', async (_, tell) => {
     const other = await changed(tell);
     const report = await since(other);
@@ -175,7 +175,7 @@ test('an incremental verify checks the recorded deletion of a backup that expire
   expect(await expired('7'.repeat(64))).toEqual(['violated', false]);
 });
 
-describe('everything is read again', () => {
+describe('starting over without the checkpoint', () => {
   const isRead = async (change: Partial<ReturnType<typeof createMemoryCheckpoints>>, key = publicKey) => {
     const own = { ...checkpoints, write: async () => {}, ...change };
     return (await verifyVaultUsingCheckpoints(options(vault, key), own, BOUNDS)).checkpoint === undefined;

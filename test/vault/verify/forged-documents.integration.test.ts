@@ -133,7 +133,7 @@ const OF_A_CHAIN: readonly Lie[] = [
   ],
   ['an agreement of another run', saying(agreement, () => ({ slot: 'two' })), 'EVIDENCE_WRONG'],
   [
-    'a record on whose end no validator agreed',
+    'a block range whose last block no validator confirmed',
     saying<ChainRecord>(
       record,
       evidence(({ answers }) => ({ answers: answers.map((each) => ({ ...each, outcome: 'differs', hash: other })) })),
@@ -205,7 +205,7 @@ const OF_SETS: readonly Lie[] = [
     'READING_FOREIGN',
   ],
   [
-    'an artifact of another component',
+    'a file of another component',
     async (objects) => {
       const mine = parseStoredJson<EndReceipt>(objects, end);
       const theirs = parseStoredJson<EndReceipt>(objects, end.replace('app', 'ledger'));
@@ -224,21 +224,21 @@ const OF_SETS: readonly Lie[] = [
     'ARTIFACT_FOREIGN',
   ],
   [
-    'a false digest of the captured bytes',
+    'a false digest of the original bytes',
     saying<EndReceipt>(end, ({ artifacts }) => ({
       artifacts: artifacts.map((each) => ({ ...each, plain: { ...each.plain, sha256: '7'.repeat(64) } })),
     })),
     'PLAIN_WRONG',
   ],
   [
-    'an encoding behind the encryption that the file does not have',
+    'a false encoding under the encryption',
     saying<EndReceipt>(end, ({ artifacts }) => ({
       artifacts: artifacts.map((each) => ({ ...each, encodings: ['age', 'zstd'] })),
     })),
     'BYTES_CHANGED',
   ],
-  ['pieces that hold less than their receipt says', inPieces(11, PIECE), 'PLAIN_WRONG'],
-  ['a piece of another node', inPieces(0, PIECE.replace('toy-1', 'toy-2')), 'ARTIFACT_FOREIGN'],
+  ['chunks that hold less than their metadata says', inPieces(11, PIECE), 'PLAIN_WRONG'],
+  ['a chunk of another node', inPieces(0, PIECE.replace('toy-1', 'toy-2')), 'ARTIFACT_FOREIGN'],
   [
     'a restore test of another manifest',
     saying('drills/toy-1/00000001.json', () => ({ manifest: '7'.repeat(64) })),
@@ -267,17 +267,17 @@ const SEEN = 'leases/toy-1/slot/seen/1-app/010.json';
 const MANIFEST = 'sets/toy-1/manifests/00000001.json';
 
 const UNSIGNED: readonly (readonly [what: string, key: string, value: object, codes: readonly string[]])[] = [
-  ['a hold', HOLD, hold, []],
-  ['a hold of another node', HOLD, { ...hold, node: 'toy-2' }, ['LINK_FOREIGN']],
-  ['a hold without the one before', 'holds/toy-1/00000002.json', { ...hold, n: 2 }, ['LINK_MISSING']],
-  ['a hold of a newer version', HOLD, { format: 'ledgerhold/hold/2' }, ['FORMAT_UNKNOWN']],
-  ['a damaged hold', HOLD, {}, ['DOCUMENT_DAMAGED']],
+  ['a deletion protection', HOLD, hold, []],
+  ['another node’s deletion protection', HOLD, { ...hold, node: 'toy-2' }, ['LINK_FOREIGN']],
+  ['a deletion protection without its predecessor', 'holds/toy-1/00000002.json', { ...hold, n: 2 }, ['LINK_MISSING']],
+  ['a deletion protection in a newer format', HOLD, { format: 'ledgerhold/hold/2' }, ['FORMAT_UNKNOWN']],
+  ['a damaged deletion protection', HOLD, {}, ['DOCUMENT_DAMAGED']],
   ['settings of a chain', SETTINGS, settings, []],
   ['settings of another network', SETTINGS, { ...settings, network: 'other' }, ['LINK_FOREIGN']],
-  ['settings that cite others', SETTINGS, { ...settings, previous: '7'.repeat(64) }, ['LINK_BROKEN']],
+  ['settings with a broken hash link', SETTINGS, { ...settings, previous: '7'.repeat(64) }, ['LINK_BROKEN']],
   ['a takeover', 'takeovers/toy-1/00000001.json', takeover, []],
   ['a damaged takeover', 'takeovers/toy-1/00000001.json', {}, ['DOCUMENT_DAMAGED']],
-  ['the progress of a capture', SEEN, { format: 'ledgerhold/seen/1', at: NOON }, []],
+  ['the progress of a dump', SEEN, { format: 'ledgerhold/seen/1', at: NOON }, []],
   ['damaged progress', SEEN, {}, ['DOCUMENT_DAMAGED']],
   ['progress of a newer version', SEEN, { format: 'ledgerhold/seen/2', at: NOON }, ['FORMAT_UNKNOWN']],
   ['a backup number 0', MANIFEST.replace('1.json', '0.json'), {}, ['MANIFEST_FOREIGN']],
@@ -356,10 +356,10 @@ test('verify detects a restore test record from another network', async () => {
 });
 
 test.each([
-  ['of this backup lets it expire', {}, 'proven'],
-  ['of another network does not', { network: 'other' }, 'violated'],
-  ['of a newer format may', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
-])('verify checks an expired backup’s deletion record: one %s', async (_, change, status) => {
+  ['a matching one passes', {}, 'proven'],
+  ['one of another network fails', { network: 'other' }, 'violated'],
+  ['one in a newer format is inconclusive', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
+])('verify checks an expired backup’s deletion record: %s', async (_, change, status) => {
   const vault = await changed(() => {});
   const removed = parseStoredJson<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
   await putSigned(vault, fixture.keys.signer, getTombstoneKey('toy-1', 1), {

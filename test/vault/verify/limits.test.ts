@@ -31,7 +31,7 @@ const committed: VerifyOptions['deepChain'] = async () => [
 test.each<[string, Partial<VerifyOptions>, string[]]>([
   ['--all with a genesis', { deepChain: committed }, []],
   ['--all without one', {}, ['SEALS']],
-  ['the plain form', { newest: true, deepChain: committed }, ['SETS', 'CHAIN_FILES']],
+  ['default options', { newest: true, deepChain: committed }, ['SETS', 'CHAIN_FILES']],
   ['--quick', { newest: true, depth: 'structure' }, ['SETS', 'BYTES']],
   ['--no-chain-files', { chainFiles: false }, ['CHAIN_FILES']],
   ['one backup', { sets: ['toy-1/1'] }, ['SETS', 'HISTORIES']],

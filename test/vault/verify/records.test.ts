@@ -77,9 +77,9 @@ describe('verify reads the records of a ledger’s own commands', () => {
   });
 
   test.each([
-    ['a state that was changed', () => fixture.vault.objects.set(DUMP, changed(DUMP)), 'BYTES_CHANGED'],
-    ['a state that is missing', () => fixture.vault.objects.delete(DUMP), 'ARTIFACT_MISSING'],
-    ['a state without a record', () => fixture.vault.objects.delete(RECORD), 'OBJECT_UNCITED'],
+    ['a changed snapshot', () => fixture.vault.objects.set(DUMP, changed(DUMP)), 'BYTES_CHANGED'],
+    ['a missing snapshot', () => fixture.vault.objects.delete(DUMP), 'ARTIFACT_MISSING'],
+    ['a snapshot without a record', () => fixture.vault.objects.delete(RECORD), 'OBJECT_UNCITED'],
     [
       'a record without a signature',
       () => {
@@ -87,8 +87,8 @@ describe('verify reads the records of a ledger’s own commands', () => {
       },
       'SIGNATURE_MISSING',
     ],
-    ['a record that is cut', () => fixture.vault.objects.set(RECORD, Buffer.from('{')), 'DOCUMENT_DAMAGED'],
-    ['a record that names no state any more', edit(RECORD, { dump: undefined }), 'DOCUMENT_DAMAGED'],
+    ['a truncated record', () => fixture.vault.objects.set(RECORD, Buffer.from('{')), 'DOCUMENT_DAMAGED'],
+    ['a record that no longer names its snapshot', edit(RECORD, { dump: undefined }), 'DOCUMENT_DAMAGED'],
     [
       'a record of a newer version',
       edit(RECORD, { format: 'ledgerhold/splice-data-snapshot/2', dump: 1 }),
@@ -96,7 +96,7 @@ describe('verify reads the records of a ledger’s own commands', () => {
     ],
     ['a record under a later time', () => move(RECORD.slice(0, -5), RECORD.replace('1.json', '2')), 'LINK_FOREIGN'],
     ['keys that were changed', edit(SEEN, { keys: { participant: ['1220'] } }), 'SIGNATURE_MISSING'],
-    ['keys under another slot', () => move(SEEN.slice(0, -5), SEEN.replace('slot.json', 'other')), 'LINK_FOREIGN'],
+    ['keys moved to another backup', () => move(SEEN.slice(0, -5), SEEN.replace('slot.json', 'other')), 'LINK_FOREIGN'],
   ])('verifying Splice data snapshots and Canton key inventories detects %s', async (_, harm, code) => {
     harm();
     expect(await codes()).toContain(code);

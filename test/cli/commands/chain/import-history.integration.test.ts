@@ -122,7 +122,7 @@ describe('importing a chain’s history from another service', () => {
 
   const faults: readonly (readonly [string, string, () => unknown])[] = [
     ['a gap', 'HistoryDamaged', () => listing.history.splice(1, 1)],
-    ['no beginning', 'HistoryDamaged', () => listing.history.shift()],
+    ['the first blocks missing', 'HistoryDamaged', () => listing.history.shift()],
     [
       'a bit that was flipped',
       'BlockDamaged',
@@ -134,7 +134,7 @@ describe('importing a chain’s history from another service', () => {
       },
     ],
     [
-      'a file that is cut inside a block',
+      'a file truncated inside a block',
       'ChainFileDamaged',
       async () => {
         const bytes = await readFile(fileOf(1));
@@ -147,7 +147,7 @@ describe('importing a chain’s history from another service', () => {
       () => writeFile(fileOf(1), Buffer.concat([...blocks.slice(8, 11), ...blocks.slice(12, 16)])),
     ],
     [
-      'another end than the network’s',
+      'a last block that differs from the network’s',
       'AnotherChain',
       () => {
         const last = listing.history[2];
@@ -155,7 +155,7 @@ describe('importing a chain’s history from another service', () => {
       },
     ],
     [
-      'a name that leads elsewhere',
+      'a file name that leaves the folder',
       'UsageError',
       () => {
         const first = listing.history[0];

@@ -169,12 +169,12 @@ describe('chain verify', () => {
       ['2026-11-01T00:00:00Z-block-0-10.rlp'],
       'blocks 0 to 10, but it has 0 to 9',
     ],
-    ['a cut', ['short.rlp'], 'ends inside a block: 1 of its'],
+    ['a truncated file', ['short.rlp'], 'ends inside a block: 1 of its'],
     ['an empty file', ['empty.rlp'], 'the file is empty'],
     ['noise', ['noise.rlp'], 'byte 0: no block begins here'],
-    ['a bomb', ['bomb.rlp.gz'], 'byte 0: no block begins here'],
+    ['a gzip bomb', ['bomb.rlp.gz'], 'byte 0: no block begins here'],
     ['a changed byte', ['damaged.rlp'], 'block'],
-    ['another rule than the chain’s', ['a.rlp', '--rule', 'ibft'], 'does not have the form of ibft'],
+    ['the wrong hashing scheme', ['a.rlp', '--rule', 'ibft'], 'does not have the form of ibft'],
   ])('chain verify exits with 1 for %s, and says where', async (_what, args, text) => {
     const { exit, json } = await verify(...args);
     expect(exit).toBe(1);

@@ -230,7 +230,7 @@ describe('a replica that has seen evidence of a newer state', () => {
 
   test.each<[string, () => Promise<unknown>]>([
     ['a gap', () => expect(old.append(addsChannel(NEWER + 1))).rejects.toThrow('without the plugin')],
-    ['the version that a plugin names', () => old.report({ version: NEWER })],
+    ['the version that a plugin reports', () => old.report({ version: NEWER })],
     [
       'a database that `check` has seen',
       async () => {

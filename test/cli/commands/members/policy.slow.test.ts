@@ -208,7 +208,7 @@ describe.each(TEMPLATES)('a consortium member’s bucket template for %s', (kind
   });
 });
 
-describe('the key that a template makes', () => {
+describe('the KMS key that a template creates', () => {
   const viaS3 = { 'kms:ViaService': `s3.${REGION}.amazonaws.com` };
   const ofBucket = { 'kms:EncryptionContext:aws:s3:arn': `arn:aws:s3:::${BUCKET}` };
   const kms = (action: string, rest: Partial<MemberCall> = {}): Case => [
@@ -356,14 +356,14 @@ describe('ledgerhold members policy', () => {
     ['a key in another account', ['--member', 'bank-a', '--kms', KEY.replace(MEMBER, OTHERS)], OTHERS],
     ['a key in another Region', ['--member', 'bank-a', '--kms', KEY.replace(REGION, 'eu-west-1')], 'eu-west-1'],
     ['a bucket of another account', ['--member', 'bank-a', '--bucket', BUCKET.replace(MEMBER, OTHERS)], OTHERS],
-    ['a key beside a bucket of another account', [...BANK_C, ...NAMED, '--kms', KEY.replace(MEMBER, OTHERS)], OTHERS],
-    ['an alias', [...BANK_C, '--kms', 'alias/mine'], '--kms'],
-    ['a name that no bucket has', [...BANK_C, '--bucket', 'Bank_C'], '--bucket'],
-    ['a lock of no days', [...BANK_C, '--object-lock-days', '0'], '--object-lock-days'],
-    ['a lock of half a day', [...BANK_C, '--object-lock-days', '0.5'], '--object-lock-days'],
-    ['a member that no prefix can be of', ['--member', 'bank/c'], '--member'],
+    ['a key in another account than the named bucket', [...BANK_C, ...NAMED, '--kms', KEY.replace(MEMBER, OTHERS)], OTHERS],
+    ['a KMS alias', [...BANK_C, '--kms', 'alias/mine'], '--kms'],
+    ['an invalid bucket name', [...BANK_C, '--bucket', 'Bank_C'], '--bucket'],
+    ['an Object Lock of zero days', [...BANK_C, '--object-lock-days', '0'], '--object-lock-days'],
+    ['an Object Lock of half a day', [...BANK_C, '--object-lock-days', '0.5'], '--object-lock-days'],
+    ['an invalid member id', ['--member', 'bank/c'], '--member'],
     ['a member with a folder', ['--member', 'bank-f'], 'bank-f has a folder'],
-    ['nobody, of several', [], 'has 2 members'],
+    ['to guess among several members', [], 'has 2 members'],
   ])('members policy refuses %s with a named error', async (_what, args, named) => {
     const { exit, stdout, stderr } = await cli('--for', 'cdk', ...args);
     expect({ exit, stdout }).toEqual({ exit: 2, stdout: '' });

@@ -103,9 +103,9 @@ describe('the operator changes a member’s settings', () => {
 describe('bad input', () => {
   test.each([
     ['a folder that cannot be made', '/proc/x', 'FileNotWritten', 4],
-    ['no name', '', 'UsageError', 2],
-    ['a folder in the place of a receipt', 'taken', 'FileExists', 2],
-    ['a pipe in the place of a receipt', 'piped', 'FileExists', 2],
+    ['an empty path', '', 'UsageError', 2],
+    ['a path where a folder has a receipt’s name', 'taken', 'FileExists', 2],
+    ['a path where a pipe has a receipt’s name', 'piped', 'FileExists', 2],
   ])('saving a consortium member’s upload receipts to %s fails with a named error', async (_, out, name, exit) => {
     await mkdir(join(fixture.cwd, 'taken/00000001.json'), { recursive: true });
     await mkdir(join(fixture.cwd, 'piped'));

@@ -33,7 +33,7 @@ async function grow(): Promise<void> {
   await cli('deliver');
 }
 
-describe('a witness on one machine', () => {
+describe('a consortium member that receives only manifests', () => {
   test('a consortium member can subscribe to manifests only, and then receives no block files', async () => {
     expect(await filesOf('bank-a')).toEqual([]);
     const { members } = (await cli('members', 'list')).json() as { members: object[] };
@@ -64,8 +64,8 @@ describe('a witness on one machine', () => {
   });
 
   test.each([
-    ['a record', 'records', 'RECORD_MISSING'],
-    ['the evidence', 'runs', 'EVIDENCE_CHANGED'],
+    ['a block file’s metadata', 'records', 'RECORD_MISSING'],
+    ['the validators’ agreement', 'runs', 'EVIDENCE_CHANGED'],
     ['a signature', 'manifests/.sig', 'SIGNATURE_MISSING'],
   ])('a consortium member that receives only manifests detects the loss of %s', async (_what, where, code) => {
     const [folder = '', ending = ''] = where.split('/');

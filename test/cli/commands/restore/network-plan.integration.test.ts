@@ -252,7 +252,7 @@ describe('backups of 35 days ago', () => {
   });
 
   test.each<[string, KnownReading, string]>([
-    ['another sequencer may have gone on', sequencer(20, { peers: ['SEQ::other'] }), ''],
+    ['another sequencer may have kept running', sequencer(20, { peers: ['SEQ::other'] }), ''],
     ['the backup does not list the members', sequencer(20, { members: undefined }), ''],
     ['the config has a limit of its own', sequencer(20), 'maxSetAge: 20 days, '],
   ])('restoring backups past the age limit needs `--accept old` if %s', async (_, source, limit) => {

@@ -64,9 +64,9 @@ describe('restore plan --at', () => {
 
   test.each([
     ['a time before all logs', ['--at', '2020-01-01'], 0, 2, 'OutsideLog', 'bank/app from '],
-    ['a time to come', ['--at', '2099-01-01'], 0, 2, 'OutsideLog', 'is outside the logs'],
-    ['no time', ['--at', 'yesterday'], 0, 2, 'UsageError', 'is not a date'],
-    ['distances without a time', ['--apart', '30'], 0, 2, 'UsageError', '--apart needs --at'],
+    ['a future time', ['--at', '2099-01-01'], 0, 2, 'OutsideLog', 'is outside the logs'],
+    ['an invalid time', ['--at', 'yesterday'], 0, 2, 'UsageError', 'is not a date'],
+    ['--apart without --at', ['--apart', '30'], 0, 2, 'UsageError', '--apart needs --at'],
     ['a clock an hour off', ['--at', 'latest'], HOUR, 5, 'ClockOff', '60 minutes ahead of'],
   ])('point-in-time restore planning refuses %s, and writes nothing', async (_, args, off, exit, name, message) => {
     for (const what of [

@@ -83,7 +83,7 @@ describe('databases in RDS and on self-hosted servers', () => {
 
   test.each([
     [
-      'of one server go to one time, before what they read from in RDS',
+      'on one server share a target time, earlier than their upstream in RDS',
       {
         sync: [inRds('mediator'), 'sequencer: { rdsCluster: db-sequencer }'],
         bank: [logged('app', 'b'), logged('participant', 'b')],
@@ -96,12 +96,12 @@ describe('databases in RDS and on self-hosted servers', () => {
       { app: -120, participant: -60, mediator: -60, sequencer: 0 },
     ],
     [
-      'without a log come from a backup that fits',
+      'without WAL are restored from a consistent backup',
       { sync: [logged('mediator'), logged('sequencer')], bank: [own('app'), inRds('participant')] },
       { app: 'set', participant: -60, mediator: -60, sequencer: 0 },
     ],
     [
-      'come from backups too if what they read from has no log',
+      'are restored from backups too if their upstream has no WAL',
       { sync: [inRds('mediator'), own('sequencer')], bank: [logged('app'), logged('participant')] },
       { app: 'set', participant: 'set', mediator: 'set', sequencer: 'set' },
     ],

@@ -103,7 +103,7 @@ describeHere('backup of a running validator', () => {
     ['a database that is not there', { PARTICIPANT_DB_URL: '/nowhere' }, 'NoSuchDatabase', 2],
     ['a variable that is not set', { PARTICIPANT_DB_URL: '' }, 'SecretMissing', 2],
     ['the app’s database twice', { PARTICIPANT_DB_URL: '/validator' }, 'ConfigInvalid', 2],
-    ['another part’s database', { PARTICIPANT_DB_URL: '/postgres' }, 'WrongDatabase', 1],
+    ['another component’s database', { PARTICIPANT_DB_URL: '/postgres' }, 'WrongDatabase', 1],
   ])('a backup with %s fails with a specific error, and leaks no password', async (_what, env, name, exit) => {
     const url = env.PARTICIPANT_DB_URL;
     const meant = url.startsWith('/') ? fixture.network.participantUrl.replace(/\/participant$/, url) : url;

@@ -25,7 +25,7 @@ import { appendEvent, startVolumeDatabases } from '../../../support/sets/volume-
 
 const ZONE = 'us-east-1b';
 
-describeWithEmulator('moto', 'databases on EBS volumes, by Moto', (python) => {
+describeWithEmulator('moto', 'databases on EBS volumes, on the Moto emulator', (python) => {
   const before = { ...process.env };
   let moto: Moto;
   let server: ThrowawayPostgres;

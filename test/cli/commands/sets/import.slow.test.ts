@@ -132,10 +132,10 @@ ${ROLES.map(component).join('\n')}
 
   test.each([
     ['a missing file', ['participant=a-participant.dump'], 2, /no file for mediator and sequencer/],
-    ['a word without a component', ['a-participant.dump'], 2, /names no database of sync/],
+    ['an argument without a component name', ['a-participant.dump'], 2, /names no database of sync/],
     ['another role’s dump', [...filesOf('a').slice(1), 'participant=a-sequencer.dump'], 1, /not that of a participant/],
     ['a folder without a dump', [...filesOf('a').slice(1), 'participant=.'], 3, /folder without toc.dat/],
-    ['a time to come', [...filesOf('a'), '--dumped-at', '2027-01-01'], 2, /in the future/],
+    ['a future date', [...filesOf('a'), '--dumped-at', '2027-01-01'], 2, /in the future/],
     ['a file that is cut off', [...filesOf('a').slice(1), 'participant=cut.dump'], 1, /damaged/],
   ])('import reports %s, and makes no backup', async (_, words, exit, message) => {
     writeFileSync(join(cwd, 'cut.dump'), readFileSync(join(cwd, 'a-participant.dump')).subarray(0, -5000));

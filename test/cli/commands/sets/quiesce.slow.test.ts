@@ -252,7 +252,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     test.each([
       ['stays', () => script('start.sh'), /connected, and may write: psql/],
       [
-        'has gone before RDS has finished',
+        'disconnects before RDS has finished',
         async () => {
           const client = await connectPostgres(server.url('sequencer'));
           await client.query(WRITER.slice(0, WRITER.indexOf('\\')));

@@ -31,8 +31,8 @@ const plan = NetworkPlan.parse({
 });
 
 test.each([
-  ['the plan', formatNetworkPlan(plan, 'plans', new Date(at))],
-  ['its page', formatNetworkRunbook(plan)],
+  ['a restore plan', formatNetworkPlan(plan, 'plans', new Date(at))],
+  ['a restore runbook', formatNetworkRunbook(plan)],
 ])('%s lists each approval command before its restore command', (_, lines) => {
   for (const { approve = '', apply } of plan.restores) {
     const [first, then] = [approve, apply].map((run) => lines.findIndex((line) => line.trim() === run));

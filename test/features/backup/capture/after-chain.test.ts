@@ -74,8 +74,8 @@ describe('which blocks a backup of payloads covers', () => {
   });
 
   test.each([
-    ['a block that the history had not reached', { 'covers-to-block': '9' }],
-    ['another block of that number', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
+    ['a block that was not backed up yet', { 'covers-to-block': '9' }],
+    ['a block with the wrong hash', { 'covers-to-hash': `0x${'0'.repeat(64)}` }],
     ['another manifest', { 'after-manifest': '0'.repeat(64) }],
     ['no number', { 'covers-to-block': 'many' }],
   ])('a private-transaction backup fails verification if it names %s', async (_, change) => {

@@ -123,8 +123,8 @@ describe('a service that a killed process has left stopped', () => {
   };
 
   test.each([
-    ['in this boot', undefined],
-    ['before the machine was started again', 'another-boot'],
+    ['without a reboot', undefined],
+    ['even after a reboot', 'another-boot'],
   ])('a service that a killed backup left stopped is restarted, %s', async (_when, boot) => {
     await leaveNote(await here('999999999', boot));
     expect(await restartAbandonedServices(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);

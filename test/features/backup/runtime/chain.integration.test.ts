@@ -21,7 +21,7 @@ async function expectSound({ vault, node, records }: HistoryFixture): Promise<vo
   }
 }
 
-describe('a run over a chain', () => {
+describe('the chain backup workflow', () => {
   test('the first chain backup exports every block from genesis to the head', async () => {
     const it = await createHistoryFixture(10);
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, records: 3, orphaned: 0, head: 9 });
@@ -169,8 +169,8 @@ describe('a run over a chain', () => {
   });
 
   test.each([
-    ['a record', `records/one-block-4-7.rlp.json`, 'the records of this run lead to block 3'],
-    ['a file', 'one-block-4-7.rlp', 'one-block-4-7.rlp is missing'],
+    ['a block file’s metadata', `records/one-block-4-7.rlp.json`, 'the records of this run lead to block 3'],
+    ['a block file', 'one-block-4-7.rlp', 'one-block-4-7.rlp is missing'],
   ])('no backup is stored if %s is removed before the manifest is written', async (_, name, message) => {
     const it = await createHistoryFixture(10);
     it.node.onBlock = (number) => {

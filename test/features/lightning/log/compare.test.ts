@@ -29,15 +29,15 @@ function database(name: string, more: string): string {
 test.each([
   ['nothing', '', undefined],
   ['an index, or what ANALYZE has counted', 'CREATE INDEX seen ON peers (seen); ANALYZE', undefined],
-  ['the number of a row without a key', 'UPDATE version SET rowid = 7 WHERE version = 2', undefined],
-  ['the order of such rows', 'UPDATE version SET rowid = 7 WHERE version = 1', 'version'],
-  ['a large number by one', 'UPDATE peers SET seen = 9007199254740992 WHERE id = 1', 'peers'],
+  ['the rowid of a row without a primary key', 'UPDATE version SET rowid = 7 WHERE version = 2', undefined],
+  ['the order of rows without a primary key', 'UPDATE version SET rowid = 7 WHERE version = 1', 'version'],
+  ['one in a large number', 'UPDATE peers SET seen = 9007199254740992 WHERE id = 1', 'peers'],
   ['a byte', "UPDATE peers SET node = x'00fe' WHERE id = 1", 'peers'],
   ['a type', "UPDATE peers SET node = '' WHERE id = 2", 'peers'],
-  ['a row more', 'INSERT INTO peers (id) VALUES (3)', 'peers'],
-  ['a row less', 'DELETE FROM pairs', 'pairs'],
-  ['a table more', 'CREATE TABLE "more ""tables""" (id)', 'more "tables"'],
-  ['a table less', 'DROP TABLE version', 'version'],
+  ['an extra row', 'INSERT INTO peers (id) VALUES (3)', 'peers'],
+  ['a missing row', 'DELETE FROM pairs', 'pairs'],
+  ['an extra table', 'CREATE TABLE "more ""tables""" (id)', 'more "tables"'],
+  ['a missing table', 'DROP TABLE version', 'version'],
 ])('comparing Lightning databases that differ by %s reports a table only if its data differs', (_, more, different) => {
   expect(findDifferentTable(database('one', ''), database('other', more))).toBe(different);
 });

@@ -40,12 +40,12 @@ describe('parsing a large request from lightningd', () => {
   });
 
   test.each([
-    ['a comma too many', `"writes":[${LONG},]`],
-    ['a comma too few', `"writes":[${LONG} ${LONG}]`],
+    ['an extra comma', `"writes":[${LONG},]`],
+    ['a missing comma', `"writes":[${LONG} ${LONG}]`],
     ['an unknown escape', `"writes":[${LONG},"\\x",${LONG}]`],
     ['a control character', `"writes":[${LONG},"\n",${LONG}]`],
-    ['a string without an end', `"writes":[${LONG},"a]`],
-    ['a list without an end', `"writes":[${LONG}`],
+    ['an unterminated string', `"writes":[${LONG},"a]`],
+    ['an unterminated list', `"writes":[${LONG}`],
     ['an error after the list', `"writes":[${LONG}],"data_version":`],
   ])('a large lightningd request with %s is an error', (_what, params) => {
     expect(() => parseRequestAndPackStatements(buildRequest(params))).toThrow(/JSON/);
@@ -54,8 +54,8 @@ describe('parsing a large request from lightningd', () => {
 
   test.each([
     ['a number among the statements', `"writes":[${LONG},1]`],
-    ['a list among them', `"writes":[${LONG},["a"]]`],
-    ['other `writes` before them', `"other":{"writes":[${LONG}]},"writes":["a"]`],
+    ['a list among the statements', `"writes":[${LONG},["a"]]`],
+    ['another `writes` field before the statements', `"other":{"writes":[${LONG}]},"writes":["a"]`],
     ['`writes` twice', `"writes":[${LONG}],"writes":["a"]`],
   ])('a large lightningd request with %s is parsed whole', (_what, params) => {
     expect(parseRequestAndPackStatements(buildRequest(params))).toEqual(parseMessage(buildRequest(params)));

@@ -37,7 +37,7 @@ async function kill(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-describe('where other tools lose a node’s state', () => {
+describe('cases in which other Lightning backup tools lose data', () => {
   test('the Lightning replica refuses to overwrite a write that a peer may have seen', async () => {
     await using replica = await ReplicaFixture.start();
     const before = await replica.connect();

@@ -62,7 +62,7 @@ async function statesIn(vault: MemoryVault): Promise<unknown[]> {
   return rows.map(({ state }) => state);
 }
 
-describe('a vault beside a replica', () => {
+describe('a Lightning replica that uploads to a vault', () => {
   test('a Lightning replica uploads every acknowledged write, and the vault restores the same database', async () => {
     await using replica = await ReplicaFixture.start();
     const vault = new MemoryVault();

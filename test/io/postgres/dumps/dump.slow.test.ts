@@ -113,7 +113,7 @@ describeWithPostgres('dumping a database', () => {
 
   describe.each([
     ['over TCP', () => ({ url: asReader() })],
-    ['behind a command', () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` })],
+    ['through a wrapper command', () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` })],
   ])('%s', (_, source) => {
     test('a dump matches the ledger offsets recorded for it, despite concurrent writes', async () => {
       const vault = newVault();

@@ -15,7 +15,7 @@ const ROWS = `${header('t', 'TABLE DATA')}COPY public.t (a) FROM stdin;\n\\\\! i
 const dump = (body: string, before = ''): string =>
   `--\n-- PostgreSQL database dump\n--\n\n\\restrict k3y\n\nSET client_encoding = 'UTF8';\nSET transaction_timeout = 0;\n${before}${body}--\n-- PostgreSQL database dump complete\n--\n\n\\unrestrict k3y\n\n`;
 
-describe('a plain dump for the vault', () => {
+describe('importing a plain SQL dump', () => {
   let folder = '';
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-given-'));
@@ -65,10 +65,10 @@ describe('a plain dump for the vault', () => {
   });
 
   test.each([
-    ['a command of psql', dump(`${TABLE}\\! true\n`), 'does not write there: \\! …'],
+    ['a psql meta-command', dump(`${TABLE}\\! true\n`), 'does not write there: \\! …'],
     ['a change of database', dump(`${TABLE}\\connect other\n${ROWS}`), 'does not write there: \\connect …'],
-    ['a command inside a statement', dump(`${TABLE}SELECT 1 \\g out\n;\n`), 'does not write there: SELECT …'],
-    ['one behind an escaped quote', dump(`${TABLE}SELECT E'\\'' \\g out ';\n`), 'does not write there: SELECT …'],
+    ['a meta-command inside a statement', dump(`${TABLE}SELECT 1 \\g out\n;\n`), 'does not write there: SELECT …'],
+    ['a meta-command after an escaped quote', dump(`${TABLE}SELECT E'\\'' \\g out ';\n`), 'does not write there: SELECT …'],
     ['a statement among rows', dump(`${TABLE}${ROWS}TRUNCATE public.t;\n`), 'does not write there: TRUNCATE …'],
     ['a statement before the first entry', dump(TABLE, "CREATE ROLE x PASSWORD 'y';\n"), ': CREATE ROLE …'],
     ['two databases', dump(TABLE) + dump(TABLE), 'several databases'],
@@ -80,7 +80,7 @@ describe('a plain dump for the vault', () => {
       'without its last line',
     ],
     ['half of its rows', dump(TABLE + ROWS).split('in a row')[0] ?? '', 'without its last line'],
-    ['more after its last line', `${dump(TABLE)}SELECT 1;\n`, 'continues after its last line'],
+    ['text after its last line', `${dump(TABLE)}SELECT 1;\n`, 'continues after its last line'],
   ])('an imported plain dump is refused with %s', async (_, sql, message) => {
     await expect(convert(sql)).rejects.toThrow(message);
   });

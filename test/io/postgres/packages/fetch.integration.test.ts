@@ -115,9 +115,9 @@ describe('PostgreSQL from conda-forge', () => {
   });
 
   test.each([
-    ['a mirror without it', () => `${mirror.origin}/t/other`, `${PATH} of 127.0.0.1:PORT: it answers 404`],
-    ['a mirror that is no URL', () => 'mirror.bank', 'CONDA_CHANNEL_ALIAS does not start with https:// or http://'],
-  ])('the PostgreSQL download fails by %s, and says so without showing the token', async (_, channels, why) => {
+    ['a mirror that lacks the package', () => `${mirror.origin}/t/other`, `${PATH} of 127.0.0.1:PORT: it answers 404`],
+    ['an invalid mirror URL', () => 'mirror.bank', 'CONDA_CHANNEL_ALIAS does not start with https:// or http://'],
+  ])('the PostgreSQL download fails with %s, and says so without showing the token', async (_, channels, why) => {
     await expect(installPostgresUnlessCached(offer, options('none', channels()))).rejects.toMatchObject({
       name: 'PostgresNotFetched',
       message: `PostgreSQL was not installed: ${why.replace('PORT', String(mirror.port))}`,

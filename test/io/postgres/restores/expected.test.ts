@@ -147,7 +147,7 @@ COMMENT ON VIEW map IS 'x';`,
   });
 });
 
-describe('what a plan predicts from a receipt', () => {
+describe('what a restore plan predicts from a dump’s metadata', () => {
   const notes = {
     database: `CREATE DATABASE "app" OWNER "node" TEMPLATE template0 ENCODING = 'UTF8' LC_COLLATE = 'C' ICU_LOCALE = 'en-US' TABLESPACE = "fast" LOCALE_PROVIDER = icu;`,
     roles: 'CREATE ROLE auditor;\nCREATE ROLE node LOGIN;',

@@ -4,11 +4,11 @@ import { chooseJobs, parseCores } from '../../../../src/io/postgres/servers/capa
 test.each([
   ['one more than the cores of the server', undefined, 6, 90, 1, 2, 7],
   ['few on a small server', undefined, 2, 90, 1, 64, 3],
-  ['by this machine, if the server does not tell', undefined, undefined, 90, 1, 8, 9],
-  ['what this machine can feed', undefined, 32, 90, 1, 1, 4],
+  ['based on this machine if the server’s cores are unknown', undefined, undefined, 90, 1, 8, 9],
+  ['limited by this machine’s cores', undefined, 32, 90, 1, 1, 4],
   ['at most 16 by default', undefined, 96, 90, 1, 96, 16],
   ['what was asked for', 24, 2, 90, 1, 2, 24],
-  ['what the free connections allow', 24, 2, 13, 3, 2, 3],
+  ['limited by the free connections', 24, 2, 13, 3, 2, 3],
   ['one on a full server', 24, 2, 0, 1, 2, 1],
 ])('a restore’s job count is %s', (_, requested, cores, freeConnections, databases, localCores, jobs) => {
   expect(chooseJobs(requested, { cores, freeConnections }, databases, localCores)).toBe(jobs);

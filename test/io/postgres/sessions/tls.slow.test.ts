@@ -98,7 +98,7 @@ describeWithTls('a session with a server that speaks TLS', () => {
 
   const ways = [
     ['over TCP', {}],
-    ['behind a command', { via: 'env WHO=me' }],
+    ['through a wrapper command', { via: 'env WHO=me' }],
   ] as const;
   test.each(ways)('a TLS session verifies the server by root certificate and by name (%s)', async (_, via) => {
     expect(await encrypted('localhost', { ...via, sslRootCert: root() })).toBe(true);

@@ -112,11 +112,11 @@ describe('the hash of a BFT header', () => {
   });
 
   test.each([
-    ['no list', bytes('00')],
+    ['not a list', bytes('00')],
     ['nothing', bytes('')],
     ['a list of six', RLP.encode([...kept, 1, seals, 1])],
     ['a list of five with a string for the seals', RLP.encode([...kept, 1, zeros(3)])],
-    ['a list that is longer than it', bytes('c501')],
+    ['a list that overruns the field', bytes('c501')],
   ])('a BFT header is hashed as raw bytes if its extra data is %s', (_what, extra) => {
     const encoded = header({ number: 1, extra });
     expect(rules(encoded)).toEqual(['keccak']);

@@ -67,7 +67,7 @@ describe('a block rebuilt from its JSON', () => {
     ['of legacy IBFT', { seal: buildIbftSeal() }],
     ['of QBFT', { seal: buildQbftSeal() }],
     ['of IBFT 2', { seal: buildIbft2Seal() }],
-  ])('%s is rebuilt from JSON to its original RLP bytes', async (_, block) => {
+  ])('a block %s is rebuilt from JSON to its original RLP bytes', async (_, block) => {
     // Not the first block of a chain: a genesis is hashed in a way of its own.
     const [, shown] = await shownOf((await buildToyChain([{}, block])).blocks);
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));
@@ -110,13 +110,13 @@ describe('a block rebuilt from its JSON', () => {
 
   test.each<[string, Record<string, unknown>]>([
     ['a field that is missing', { stateRoot: undefined }],
-    ['a field that is no hexadecimal', { gasUsed: '0xzz' }],
-    ['half a byte', { extraData: '0x123' }],
+    ['a field that is not hexadecimal', { gasUsed: '0xzz' }],
+    ['an odd number of hex digits', { extraData: '0x123' }],
     ['hashes in place of transactions', { transactions: [`0x${'0'.repeat(64)}`] }],
     ['no transactions', { transactions: undefined }],
     ['a type of transaction that is not known', { transactions: [{ type: '0x7e' }] }],
-    ['a later field of the header without those before it', { blobGasUsed: '0x0' }],
-    ['a hash that is none', { hash: '0x12' }],
+    ['a newer header field without the older ones', { blobGasUsed: '0x0' }],
+    ['an invalid hash', { hash: '0x12' }],
   ])('a block from JSON-RPC is refused for %s', async (_, changed) => {
     const { json } = await oneOf({});
     const named = expect.objectContaining({ name: 'BlockNotRebuilt' });
@@ -130,7 +130,7 @@ describe('a block rebuilt from its JSON', () => {
   });
 });
 
-describe('RLP that is written', () => {
+describe('RLP encoding', () => {
   test('RLP encoding matches EthereumJS at every length where the format changes', () => {
     for (const length of [0, 1, 2, 55, 56, 57, 255, 256, 65_535, 65_536]) {
       for (const fill of [0, 0x7f, 0x80]) {

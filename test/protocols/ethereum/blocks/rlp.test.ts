@@ -44,7 +44,7 @@ describe('an item of RLP', () => {
     ['a small byte written as two', '8105'],
     ['a long form for 55 bytes', `b837${'00'.repeat(55)}`],
     ['a length with a leading zero', `b90038${'00'.repeat(56)}`],
-    ['a list’s long form for a short one', `f803${'010203'}`],
+    ['a short list in the long form', `f803${'010203'}`],
     ['a length of eight bytes', `bf${'ff'.repeat(8)}00`],
     ['nothing', ''],
   ])('an RLP item is refused if it is %s', (_what, hex) => {

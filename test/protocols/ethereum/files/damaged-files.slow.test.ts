@@ -57,7 +57,7 @@ async function findsEachBit(name: string, bytes: Buffer, numRuns: number): Promi
   );
 }
 
-describe('one flipped bit is found, or the blocks are the same', () => {
+describe('one flipped bit in an archive of blocks', () => {
   test.each(readdirSync(ARCHIVES).filter((name) => name.includes('.er')))(
     'a flipped bit in era archive %s never corrupts blocks silently',
     async (name) => {

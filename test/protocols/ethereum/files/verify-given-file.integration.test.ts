@@ -56,8 +56,8 @@ describe('an era archive', () => {
   });
 
   test.each([
-    ['that is cut', (bytes: Buffer) => bytes.subarray(0, -9), 'the archive ends after'],
-    ['with bytes behind it', (bytes: Buffer) => Buffer.concat([bytes, bytes]), 'bytes follow the index'],
+    ['that is truncated', (bytes: Buffer) => bytes.subarray(0, -9), 'the archive ends after'],
+    ['with trailing bytes', (bytes: Buffer) => Buffer.concat([bytes, bytes]), 'bytes follow the index'],
     ['with an empty record of receipts', (bytes: Buffer) => withRecord(bytes, 8, 5), 'receipts without a header'],
   ])('an era archive %s is reported as damaged', async (_what, change, text) => {
     const { name, bytes } = archive('.era1');
@@ -73,14 +73,14 @@ describe('an archive with a record that era1 and ere do not have', () => {
   const version = Buffer.from('6532000000000000', 'hex');
 
   test.each<[string, () => Buffer, string]>([
-    ['behind the first', () => withRecord(archive('.era1').bytes, 8, 0x80), 'byte 8: a record of type 0x8000'],
+    ['after the first record', () => withRecord(archive('.era1').bytes, 8, 0x80), 'byte 8: a record of type 0x8000'],
     [
-      'behind all blocks, as `ere` has proofs',
+      'after all blocks, like the proofs in `ere`',
       () => withRecord(archive('d226371d').bytes, heads(archive('d226371d').bytes).at(-1) ?? 0, 0x0b),
       'a record of type 0x0b00',
     ],
-    ['and nothing else', () => Buffer.concat([version, Buffer.alloc(4000, 0x5c)]), 'type 0x5c5c with 0x5c5c in its'],
-    ['and the blocks of another form', () => ofOtherHeaders(archive('.era1').bytes), 'a record of type 0x0301'],
+    ['no known records at all', () => Buffer.concat([version, Buffer.alloc(4000, 0x5c)]), 'type 0x5c5c with 0x5c5c in its'],
+    ['headers in another format', () => ofOtherHeaders(archive('.era1').bytes), 'a record of type 0x0301'],
   ])('an era archive with unknown records is reported as an unsupported format (%s)', async (_where, make, text) => {
     const verified = verify('a.era1', make());
     await expect(verified).rejects.toThrow(OtherForm);
@@ -173,8 +173,8 @@ describe('a tar archive', () => {
     ['a path outside', { name: '../chain.rlp' }, 'points outside'],
     ['an absolute path', { name: '/chain.rlp' }, 'points outside'],
     ['a device', { name: 'device', type: '3' }, 'neither a file nor a folder'],
-    ['a text', { name: 'README', bytes: Buffer.from('Read me.') }, 'is text'],
-    ['an archive', { name: 'b.tar', bytes: writeTar([{ name: 'c' }]) }, 'a tar archive in another one'],
+    ['a text file', { name: 'README', bytes: Buffer.from('Read me.') }, 'is text'],
+    ['a nested archive', { name: 'b.tar', bytes: writeTar([{ name: 'c' }]) }, 'a tar archive in another one'],
     [
       'bytes beside a file',
       { name: 'p', type: 'x', bytes: Buffer.from('16 comment=hide\n') },

@@ -27,8 +27,8 @@ describe('the address of a node', () => {
 
   test.each([
     ['both', 'http://app:sentinel@127.0.0.1', { bearer: 'sentinel' }, 'remove one of them'],
-    ['a token that would be two headers', 'http://127.0.0.1', { bearer: 'sentinel\r\nx: y' }, 'its token'],
-    ['a % that is none', 'http://app:sentinel%@127.0.0.1', undefined, '%25'],
+    ['a token with a line break', 'http://127.0.0.1', { bearer: 'sentinel\r\nx: y' }, 'its token'],
+    ['an invalid percent escape', 'http://app:sentinel%@127.0.0.1', undefined, '%25'],
     ['a password that ends the host', 'http://app:senti#nel@127.0.0.1', undefined, '%25'],
   ])('invalid credentials for a node (%s) are refused, and not printed', (_, url, auth, problem) => {
     let refused: unknown;

@@ -50,7 +50,7 @@ describe('reading blocks from a node', () => {
   });
 
   test.each<[string, Dialect, string, Client]>([
-    ['a client that calls itself nothing known', 'quorum', 'something/v1', 'besu'],
+    ['an unknown client', 'quorum', 'something/v1', 'besu'],
     ['an old geth, which has the older method alone', 'quorum', 'Geth/v1.10.26-stable/linux-amd64/go1.18', 'geth'],
   ])('blocks are read from %s by the method that it supports', async (_, dialect, version, client) => {
     await using watched = await fixture({ dialect, version }, { client });
@@ -70,10 +70,10 @@ describe('reading blocks from a node', () => {
     ['404', { status: 404 }],
     ['405', { status: 405 }],
     ['501', { status: 501 }],
-    ['a page', { text: '<html>sign in</html>' }],
+    ['a web page', { text: '<html>sign in</html>' }],
     ['a method that is not found', { error: { code: -32601, message: 'no' } }],
     ['a resource that is not found', { error: { code: -32001, message: 'unauthorized' } }],
-    ['words of its own', { error: { code: -32000, message: 'this endpoint is for wallets' } }],
+    ['a custom error', { error: { code: -32000, message: 'this endpoint is for wallets' } }],
     ['nothing', { error: { code: 0, message: '' } }],
   ])('blocks are read through a proxy that answers %s to all but eth_ methods', async (_, refusal) => {
     await using watched = await fixture();
@@ -123,7 +123,7 @@ describe('reading blocks from a node', () => {
     ['refuses large requests with 413', { limits: { requestBytes: 800 } }, []],
     ['says response too large for the tail', { limits: { answerBytes: 8000 } }, []],
     ['answers half a batch', {}, [{ answers: 'half' }, { answers: 'half' }]],
-    ['answers backwards', {}, [{ answers: 'reversed' }]],
+    ['answers a batch in reverse order', {}, [{ answers: 'reversed' }]],
     ['answers one bare error object', {}, [{ error: { code: -32005, message: 'no' }, bare: true }]],
     ['hangs up', {}, ['drop', 'drop']],
     ['answers 503', {}, [{ status: 503 }, { status: 429 }]],

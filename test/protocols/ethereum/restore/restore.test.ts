@@ -127,8 +127,8 @@ describe('the genesis to import with', () => {
   test.each([
     ['QBFT', { config: { ...config, qbft: { epochlength: 50 } } }],
     ['Clique', { config: { chainId: 1, clique: { period: 1 } } }],
-    ['what has a period already', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
-    ['what is no genesis', ['nothing']],
+    ['a chain that already has a block period', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
+    ['an unknown format', ['nothing']],
   ])('a chain import does not convert the genesis of %s', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });
   });

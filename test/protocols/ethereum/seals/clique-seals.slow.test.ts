@@ -5,7 +5,7 @@ import { createTempFolder, describeWithGeth, waitForBlock } from '../../../suppo
 import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 
-describeWithGeth('1.13.15', 'the seals of a real Clique network', (binary) => {
+describeWithGeth('1.13.15', 'the block signatures of a real Clique network', (binary) => {
   test('Clique block signatures verify while the signers vote one of them out', async () => {
     await using folder = await createTempFolder();
     const network = await startClique(binary, folder.path);

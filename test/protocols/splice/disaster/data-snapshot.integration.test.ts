@@ -40,7 +40,7 @@ const receivedUpTo = (time: string): Partial<LedgerCommandPorts> => ({
   },
 });
 
-describe('a migration dump in an answer', () => {
+describe('parsing a migration dump from a response', () => {
   const text = JSON.stringify(buildDataSnapshot({ acsBytes: 100_000 }), null, 1);
   const refuse = (why: string): never => {
     throw new Error(why);
@@ -81,16 +81,16 @@ describe('a migration dump in an answer', () => {
   const long = 'A'.repeat(100_000);
   test.each([
     ['null', 'null', 'at the top'],
-    ['a null inside', JSON.stringify({ data_snapshot: null }), 'data_snapshot'],
-    ['no state', JSON.stringify({ data_snapshot: { ...whole, acs_snapshot: '' } }), 'acs_snapshot'],
-    ['no packages', JSON.stringify({ data_snapshot: { ...whole, dars: [] } }), 'dars'],
+    ['a dump that is null', JSON.stringify({ data_snapshot: null }), 'data_snapshot'],
+    ['a dump without ledger state', JSON.stringify({ data_snapshot: { ...whole, acs_snapshot: '' } }), 'acs_snapshot'],
+    ['a dump without packages', JSON.stringify({ data_snapshot: { ...whole, dars: [] } }), 'dars'],
     [
       'a long state that is not Base64',
       JSON.stringify({ data_snapshot: { ...whole, acs_snapshot: `${long}!` } }),
       'Base64',
     ],
-    ['a cut answer', text.slice(0, -3), 'truncated'],
-    ['an answer cut within the state', text.slice(0, 90_000), 'truncated'],
+    ['a truncated response', text.slice(0, -3), 'truncated'],
+    ['a response truncated within the ledger state', text.slice(0, 90_000), 'truncated'],
     ['HTML', '<!doctype html><p>Sign in', 'not JSON'],
     ['two dumps', `{"data_snapshot":{},"data_snapshot":${JSON.stringify(whole)}}`, 'twice'],
     ['nothing', '', 'not JSON'],
@@ -236,7 +236,7 @@ describe('splice data-snapshot', () => {
     ['gone', 'SnapshotsEnded', '0.6.2'],
     ['gone', 'SnapshotsEnded', '0.10.1'],
     ['gone', 'SnapshotNotServed', '0.6.1'],
-  ] as const)('data-snapshot does not retry "%s": %s on Splice %s', async (refusal, name, version) => {
+  ] as const)('data-snapshot does not retry the response "%s", and fails with %s on Splice %s', async (refusal, name, version) => {
     await using validator = await startSpliceValidator({ version, refuses: [refusal] });
     const { result, pauses } = await outcome(validator);
     expect(result).toMatchObject({ name });
@@ -256,8 +256,8 @@ describe('splice data-snapshot', () => {
   const key = randomBytes(30).toString('base64');
   test.each([
     ['null', 'null', 'NotASnapshot'],
-    ['a null inside', '{"data_snapshot":null,"migration_id":4}', 'NotASnapshot'],
-    ['a cut dump', JSON.stringify(buildDataSnapshot()).slice(0, -9), 'NotASnapshot'],
+    ['a dump that is null', '{"data_snapshot":null,"migration_id":4}', 'NotASnapshot'],
+    ['a truncated dump', JSON.stringify(buildDataSnapshot()).slice(0, -9), 'NotASnapshot'],
     [
       'a dump without its encryption key',
       JSON.stringify(

@@ -19,7 +19,7 @@ const testRecorded = fixtures === undefined ? test.skip : test;
 const LARGE = 400;
 
 /** The built program, with a vault and databases as after weeks of backups. */
-describe('the day on which a validator is lost', () => {
+describe('recovering a lost Splice validator', () => {
   let fixture: CliFixture;
   beforeAll(async () => {
     fixture = await startCliFixture();

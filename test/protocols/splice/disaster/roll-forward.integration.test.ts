@@ -76,13 +76,13 @@ describe('splice roll-forward', () => {
   });
 
   test.each([
-    ['events still come', { successor: NEW }, receiving([OLD, T], [OLD, T + 1]), 'CATCHING_UP', 'violation'],
+    ['events are still arriving', { successor: NEW }, receiving([OLD, T], [OLD, T + 1]), 'CATCHING_UP', 'violation'],
     ['the participant has already moved', { successor: NEW }, receiving([NEW, T]), 'ROLLED_FORWARD', undefined],
     ['there is no successor', {}, receiving([OLD, T]), 'NOT_ANNOUNCED', undefined],
-    ['Scan is older', { successor: 404 }, receiving([OLD, T]), 'UNKNOWN', 'unknown'],
-    ['the database is silent', { successor: NEW }, {}, 'UNKNOWN', 'unknown'],
+    ['Scan is too old to announce a successor', { successor: 404 }, receiving([OLD, T]), 'UNKNOWN', 'unknown'],
+    ['the database gives no position', { successor: NEW }, {}, 'UNKNOWN', 'unknown'],
     [
-      'the announcement would run code',
+      'the announced id contains injected code',
       { successor: `${NEW}"); sys.exit(` },
       receiving([OLD, T]),
       'UNKNOWN',
@@ -122,7 +122,7 @@ describe('splice roll-forward', () => {
   test.each([
     ['an older validator', { successor: NEW, version: '0.5.18' }, {}, 'TooOldToRollForward'],
     ['the successor of another network', {}, { successor: NEW.replace('global', 'other') }, 'SuccessorRefused'],
-    ['something else than an id', {}, { successor: 'x"y' }, 'SuccessorRefused'],
+    ['an invalid synchronizer id', {}, { successor: 'x"y' }, 'SuccessorRefused'],
     ['a watch without end', {}, { watch: 'long' }, 'WatchRefused'],
   ])('splice roll-forward gives a usage error for %s', async (_, given, options, name) => {
     expect(await captureRejection(run(given, receiving([OLD, T]), options))).toMatchObject({ name, kind: 'usage' });
