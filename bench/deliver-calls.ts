@@ -8,7 +8,7 @@ import { readMembers, updateMember } from '../src/vault/members/members.ts';
 import { startFaultyS3 } from '../test/fakes/aws/faulty-s3.ts';
 import { OWNER } from '../test/fakes/aws/s3-memory.ts';
 import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
-import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from './result.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -127,7 +127,7 @@ async function countDeliveryCalls(
       network: NETWORK,
       by: 'a benchmark',
       openDestination: createDestination,
-      signer: unprovenSigner,
+      signer: sharedToySigner,
     };
     const destination = { kind: 'bucket', region: clientOptions.region, account: OWNER } as const;
     for (let n = 0; n < members; n++) {

@@ -11,7 +11,7 @@ import { createKeccak256 } from '../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyBlockStream } from '../src/protocols/ethereum/export-range.ts';
 import { type ChainNode, openChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
 import { storeArtifact } from '../src/vault/artifact.ts';
-import { buildToyChain, type ToyChain } from '../test/support/chain/writer.ts';
+import { buildToyChain, type ToyChain } from '../test/support/chain/toy-chain.ts';
 import type { BenchResult } from './result.ts';
 
 /** The test chains: approximate payload bytes per block, and the number of blocks. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { openS3Janitor, openS3Vault } from '../src/aws/open.ts';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';
-import { listTimesUpTo, recordReads, runRetention, sealBackups } from '../test/support/growth/long-lives.ts';
+import { listTimesUpTo, recordReads, runRetention, writeToyBackups } from '../test/support/growth/long-histories.ts';
 import type { BenchResult } from './result.ts';
 import { startBucketServer } from './support/bucket-server.ts';
 import {
@@ -83,7 +83,7 @@ async function buildNodes({ databasePort }: Bench, vault: CountingVault, count: 
   const getAddress = (node: string, component: string) => `127.0.0.1:${databasePort}/${node}-${component}`;
   for (const node of names) {
     const getSource = (component: string) => getAddress(node, component);
-    await sealBackups({ vault, keys, node }, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
+    await writeToyBackups({ vault, keys, node }, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
     await runRetention({ vault, keys, node }, vault, KEPT, new Date());
     await recordReads({ vault, keys, node }, backups, (seq) => ({ seq }));
   }

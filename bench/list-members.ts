@@ -8,7 +8,7 @@ import { readBackAndVerifyMemberFiles } from '../src/vault/members/read-back-mem
 import { MemberStore } from '../test/fakes/member-store.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
-import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from './result.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -76,7 +76,7 @@ async function registerDeliveredMembers(vault: Vault, clock: { now: () => Date }
     await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
   }
   const getDestination = ({ member }: Member) => stores.get(member) ?? new MemberStore(member);
-  const ports = { ...registry, openDestination: getDestination, signer: unprovenSigner, signal: AbortSignal.any([]) };
+  const ports = { ...registry, openDestination: getDestination, signer: sharedToySigner, signal: AbortSignal.any([]) };
   const all = (await readMembers(vault)).members.map(({ value }) => value);
   await deliverOrThrow(ports, all);
   for (const member of all) await readBackAndVerifyMemberFiles(ports, member, { bytes: 1e9 });

@@ -89,7 +89,7 @@ async function assertSameAsFolder(archive: AsyncIterable<Uint8Array>, data: stri
 
 /** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */
 async function measureReplicaDowntime(): Promise<string> {
-  const { startReplicaFixture } = await import('../test/support/replica.ts');
+  const { startReplicaFixture } = await import('../test/support/multichain-replica.ts');
   await using fixture = await startReplicaFixture(randomFillSync(Buffer.alloc(64 * 2 ** 20)));
   const { set } = await fixture.json('backup');
   const { signed } = (await fixture.json('show', String(set))) as { signed: { facts: Record<string, string> } };

@@ -13,7 +13,7 @@ import { runDestinationCheck } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, type DeliveryResult } from '../../src/vault/members/deliver.ts';
 import { readMembers, updateMember } from '../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../test/support/members/deliver-or-throw.ts';
-import { ToyHistory, unprovenSigner } from '../../test/support/members/toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from '../../test/support/members/toy-deliveries.ts';
 
 const NETWORK = NetworkName.parse('acme');
 const clock = { now: () => new Date() };
@@ -80,6 +80,6 @@ export class MemberFolders {
     const members = (await readMembers(this.#registry.vault)).members.map(({ value }) => value);
     const selected = members.filter(({ member }) => this.#names.includes(member));
     const signal = AbortSignal.any([]);
-    return deliverOrThrow({ ...this.#registry, signer: unprovenSigner, signal, onObject }, selected);
+    return deliverOrThrow({ ...this.#registry, signer: sharedToySigner, signal, onObject }, selected);
   }
 }

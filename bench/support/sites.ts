@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import { createSchedule } from '../../src/core/time/schedule.ts';
 import { putChainSummary } from '../../src/vault/chain/state.ts';
 import type { CountingVault } from '../../test/fakes/counting-vault.ts';
+import { buildToyChain, type ToyChain } from '../../test/support/chain/toy-chain.ts';
 import { buildBranch } from '../../test/support/chain/toy-network.ts';
-import { buildToyChain, type ToyChain } from '../../test/support/chain/writer.ts';
-import { listTimesUpTo, NETWORK, writeChainRuns } from '../../test/support/growth/long-lives.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../test/support/growth/long-histories.ts';
 import { generateKeys } from '../../test/support/sets/toy-sets.ts';
 
 const CLI = join(import.meta.dirname, '../../dist/ledgerhold.js');

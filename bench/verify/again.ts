@@ -11,7 +11,7 @@ import { appendReceipt, type DeliveredState } from '../../src/vault/members/deli
 import { updateMember } from '../../src/vault/members/members.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { CountingVault } from '../../test/fakes/counting-vault.ts';
-import { NETWORK } from '../../test/support/growth/long-lives.ts';
+import { NETWORK } from '../../test/support/growth/long-histories.ts';
 import type { BenchResult } from '../result.ts';
 import { computeMedian, measureSeconds } from '../support/rounds.ts';
 import { buildChainHistory, describeChainNode, keys, runCli, writeFolderSite } from '../support/sites.ts';

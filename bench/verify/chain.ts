@@ -8,7 +8,7 @@ import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
 import { findItemEnd, getPayloadStart } from '../../src/protocols/ethereum/blocks/rlp.ts';
 import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
-import { buildToyChain, buildToyTransactions } from '../../test/support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../test/support/chain/toy-chain.ts';
 import type { BenchResult } from '../result.ts';
 
 /** Mainnet's first thousand blocks, as Besu's tests have them. */

@@ -18,7 +18,7 @@ import {
   createBackrestRepository,
   hasBackrest,
   waitForWalArchive,
-} from '../support/postgres/archived.ts';
+} from '../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';

@@ -31,12 +31,7 @@ describeWithPostgres('a database that cannot be dumped', () => {
 
   test.each<[string, (url: URL) => void, number, string]>([
     ['a server that is down', (url) => Object.assign(url, { port: '1' }), 4, 'DatabaseUnavailable'],
-    [
-      'an unknown host',
-      (url) => Object.assign(url, { hostname: 'nowhere.invalid' }),
-      4,
-      'DatabaseUnavailable',
-    ],
+    ['an unknown host', (url) => Object.assign(url, { hostname: 'nowhere.invalid' }), 4, 'DatabaseUnavailable'],
     ['a wrong password', (url) => Object.assign(url, { password: 'sentinel-pw' }), 2, 'WrongPassword'],
     ['no password', (url) => Object.assign(url, { password: '' }), 2, 'WrongPassword'],
     ['an unknown user', (url) => Object.assign(url, { username: 'nobody' }), 2, 'WrongPassword'],

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
-import { describeWithRecordings, getRecordingPath } from '../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../support/chain/recordings.ts';
 import { runCli } from '../support/cli/cli.ts';
 import '../support/no-pauses.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';

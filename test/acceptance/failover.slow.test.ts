@@ -13,7 +13,7 @@ import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 import { assertMatchesSchema } from '../support/json-result.ts';
-import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
@@ -40,7 +40,7 @@ describeWithPostgres('a synchronizer with a second site', () => {
   const standbys = new Map<ToyRole, StandbyServer>();
 
   beforeAll(async () => {
-    network = await startToySynchronizer(REPLICATES);
+    network = await startToySynchronizer(REPLICATION_SETTINGS);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-failover-'));
     for (const role of ['participant', 'sequencer'] as const) {
       standbys.set(role, await startStandby(network.server(role), `${role}_b`));

@@ -17,7 +17,7 @@ import {
   createBackrestRepository,
   hasBackrest,
   waitForWalArchive,
-} from '../support/postgres/archived.ts';
+} from '../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { type RdsNetwork, startRdsNetwork } from '../support/restore/rds-network.ts';
@@ -129,5 +129,6 @@ const suite = (): void => {
   );
 };
 
-if (hasBackrest || process.env['CI'] !== undefined) describeWithPostgres('a network with RDS and self-hosted databases', suite);
+if (hasBackrest || process.env['CI'] !== undefined)
+  describeWithPostgres('a network with RDS and self-hosted databases', suite);
 else describe.skip('a network in RDS and on own servers (pgBackRest is not installed)', suite);

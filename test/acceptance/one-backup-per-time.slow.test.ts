@@ -11,7 +11,7 @@ import {
 } from '../support/cli/vault-state.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { listProcesses, pollUntilDefined } from '../support/processes.ts';
-import { readAll } from '../support/sentinels.ts';
+import { readAllFiles } from '../support/secret-finder.ts';
 
 /** What the files say that are new in the vault. */
 type Sign = (files: readonly string[], slot: string) => boolean;
@@ -106,7 +106,7 @@ describeWithPostgres('one scheduled time', () => {
   async function expectNothingLeft(): Promise<void> {
     await pollUntilDefined(async () => ((await dumping()).length === 0 ? true : undefined), 'no pg_dump remains');
     // Who is killed in the very moment may leave a folder, or what has not been written to.
-    expect((await readAll(scratch)).filter(({ bytes }) => bytes.length > 0)).toEqual([]);
+    expect((await readAllFiles(scratch)).filter(({ bytes }) => bytes.length > 0)).toEqual([]);
   }
 
   test('repeating a backup for the same scheduled time returns the first one, whatever --reason says', async () => {

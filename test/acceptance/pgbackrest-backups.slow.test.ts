@@ -16,7 +16,7 @@ import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
-import { type BackrestRepository, createBackrestRepository, hasBackrest } from '../support/postgres/archived.ts';
+import { type BackrestRepository, createBackrestRepository, hasBackrest } from '../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { SCHEMA, startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';

@@ -8,7 +8,7 @@ import { runCli } from '../support/cli/cli.ts';
 import { type CliFixture, type ProgramResult, readText, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { listProcesses } from '../support/processes.ts';
-import { createSecretFinder, createSentinel, readAll } from '../support/sentinels.ts';
+import { createSecretFinder, createSentinel, readAllFiles } from '../support/secret-finder.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const KEYS = ['namespace', 'signing', 'encryption'] as const;
@@ -54,7 +54,7 @@ describeWithPostgres('secrets', () => {
     let dumps = 0;
     const watch = (async () => {
       while (!over) {
-        for (const { name, bytes } of await readAll(scratch)) {
+        for (const { name, bytes } of await readAllFiles(scratch)) {
           for (const secret of find(bytes)) seen.add(`${secret} in ${name}`);
         }
         for (const { line, environment } of await listProcesses()) {
@@ -137,7 +137,9 @@ describeWithPostgres('secrets', () => {
 
   test('no secret is in the vault or in any other file that a run leaves', async () => {
     // One vault of these tests lies in clear on purpose.
-    const files = (await readAll(fixture.folder)).filter(({ name }) => !name.startsWith(join(fixture.folder, 'clear')));
+    const files = (await readAllFiles(fixture.folder)).filter(
+      ({ name }) => !name.startsWith(join(fixture.folder, 'clear')),
+    );
     expect(files.filter(({ name }) => name.includes('/vault/')).length).toBeGreaterThan(20);
     expect(files.flatMap(({ name, bytes }) => find(bytes).map((secret) => `${secret} in ${name}`))).toEqual([]);
     expect(files.filter(({ name }) => name.startsWith(scratch))).toEqual([]);
@@ -146,7 +148,7 @@ describeWithPostgres('secrets', () => {
   test('control: the search for leaked secrets does find them in decrypted files', async () => {
     const decrypt = createAgeDecryption(await readText(fixture, 'identity.txt'));
     const found = new Map<string, string[]>();
-    for (const { name } of (await readAll(join(fixture.folder, 'vault'))).filter(({ name }) =>
+    for (const { name } of (await readAllFiles(join(fixture.folder, 'vault'))).filter(({ name }) =>
       name.includes('/good/1/'),
     )) {
       if (!name.endsWith('.age')) continue;
@@ -164,7 +166,7 @@ describeWithPostgres('secrets', () => {
     const yaml = fixture.yaml.replace(/encryption: .*/, 'encryption: none').replace('./vault', './clear');
     const outcome = await fixture.run(['backup', '--config', await fixture.config('clear.yaml', yaml)], env);
     expect(outcome).toMatchObject({ status: 0, stderr: expect.stringContaining('encryption: none') });
-    const found = (await readAll(join(fixture.folder, 'clear'))).flatMap(({ bytes }) => find(bytes));
+    const found = (await readAllFiles(join(fixture.folder, 'clear'))).flatMap(({ bytes }) => find(bytes));
     expect([...new Set(found)].sort()).toEqual([...KEYS].sort());
   });
 });

@@ -8,7 +8,7 @@ import {
   dumpGenesis,
   runGeth,
   sendTransactions,
-  startDev,
+  startDevGeth,
 } from '../support/chain/geth.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';
 
@@ -17,7 +17,7 @@ const PAGE = 'protocols/ethereum.md';
 /** Real blocks, so that a real client imports them. */
 async function mineChain(binary: string) {
   await using folder = await createTempFolder();
-  const node = await startDev(binary, folder.path);
+  const node = await startDevGeth(binary, folder.path);
   const blocks: Buffer[] = [];
   try {
     await sendTransactions(node, 3);

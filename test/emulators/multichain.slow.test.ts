@@ -17,7 +17,7 @@ import { COMMON_CONFIG, type DeployedNetwork, deployNetwork } from '../support/e
 import { verifyBucketVault } from '../support/emulators/deployed-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import type { Ministack } from '../support/emulators/ministack.ts';
-import { password, startOwner } from '../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../support/multichain.ts';
 
 const chain = makeNetwork(60);
 
@@ -51,7 +51,7 @@ describeWithEmulator('ministack', 'a MultiChain backup, on an emulator that enfo
   let secret = '';
 
   beforeAll(async () => {
-    master = await startOwner(chain);
+    master = await startNodeWithAllKeys(chain);
     const config = async ({ connection }: Ministack) => {
       secrets = new SecretsManagerClient(connection);
       const made = await secrets.send(new CreateSecretCommand({ Name: 'master-rpc', SecretString: password }));

@@ -27,7 +27,7 @@ import { buildRunRequest, createDatabase } from '../support/emulators/deployed-n
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 import { encryptBucket } from '../support/emulators/operator.ts';
-import { destroySite, findPrinted, openSite, type Site } from '../support/emulators/site.ts';
+import { destroySite, findPrinted, openEmulatorSite, type Site } from '../support/emulators/site.ts';
 import { copySnapshotsBetweenFakes } from '../support/restore/lost-region.ts';
 
 /** Where the second vault of each story is. */
@@ -120,10 +120,10 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
   async function deploySecondVault(emulator: Ministack, story: Story, config: object): Promise<Second> {
     const place = PLACES[story];
     const s3 = { bucket: `acme-${story}`, prefix: 'acme', ...place };
-    const owner = await openSite(emulator, `${story}-stack`, place);
+    const owner = await openEmulatorSite(emulator, `${story}-stack`, place);
     await deploy(owner, { ...config, secondVault: { s3 } }, 'Ledgerhold-acme-Second', '--exclusively');
     await encryptBucket(owner, s3.bucket, getSecondVaultKeyAlias('acme'));
-    const site = await openSite(emulator, story, place);
+    const site = await openEmulatorSite(emulator, story, place);
     for (const { home } of [owner, site])
       await copyFile(join(fixture.folder, 'identity.txt'), join(home, 'identity.txt'));
     const rds = createFakeRds({ ...clock, ...place });
@@ -157,7 +157,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     fixture = started;
     stops.push(fixture.stop, emulator.stop);
     await fixture.network.halt();
-    const first = await openSite(emulator, 'first', { account: ACCOUNT, region: REGION });
+    const first = await openEmulatorSite(emulator, 'first', { account: ACCOUNT, region: REGION });
     Object.assign(first.variables, fixture.env);
     const config = await buildFirstConfig(first);
     const app = await deploy(first, config, '--all');

@@ -14,7 +14,7 @@ import { verifyBucketVault } from '../support/emulators/deployed-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
 import { removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
-import { password, startOwner } from '../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../support/multichain.ts';
 
 /** Without secrets of its own, and in another stack than `master`, because only that one is in a private network. */
 const SYNCHRONIZER = `
@@ -44,7 +44,7 @@ describeWithEmulator('ministack', 'a node with keys in a secret', (python) => {
   let master = '';
 
   beforeAll(async () => {
-    node = await startOwner(makeNetwork(3));
+    node = await startNodeWithAllKeys(makeNetwork(3));
     const config = async ({ connection }: Ministack) => {
       [secrets, sfn] = [new SecretsManagerClient(connection), new SFNClient(connection)];
       const { ARN } = await secrets.send(new CreateSecretCommand({ Name: 'master-rpc', SecretString: password }));

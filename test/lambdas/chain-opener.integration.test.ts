@@ -4,8 +4,8 @@ import { mockClient } from 'aws-sdk-client-mock';
 import { createChainOpener } from '../../lambdas/chain-opener.ts';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
 import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
+import { buildToyChain } from '../support/chain/toy-chain.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
-import { buildToyChain } from '../support/chain/writer.ts';
 import { readRequestBody, serve } from '../support/loopback.ts';
 
 const arn = (name: string) => `arn:aws:secretsmanager:eu-central-1:111111111111:secret:${name}`;

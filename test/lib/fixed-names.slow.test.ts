@@ -5,7 +5,7 @@ import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
-import { BASE_CONFIG, ISOLATED_NODE, NODE, S3 } from '../support/second-stacks.ts';
+import { BASE_CONFIG, ISOLATED_NODE, NODE, S3 } from '../support/second-vault-stacks.ts';
 
 const chain = (name: string) => ({
   name,

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { backupsOf, createSecondStack, createStacks, Drills, drillsOf, LedgerBackup } from '../../lib/cdk.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
-import { BASE_CONFIG, flattenIntrinsics, ISOLATED_NODE, NODE, S3 } from '../support/second-stacks.ts';
+import { BASE_CONFIG, flattenIntrinsics, ISOLATED_NODE, NODE, S3 } from '../support/second-vault-stacks.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-own-app-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -37,15 +37,15 @@ import { makeNetwork } from '../fakes/multichain/network.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
 import { holdStatus } from '../fakes/snapshots/state.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
+import { buildToyChain } from '../support/chain/toy-chain.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
-import { buildToyChain } from '../support/chain/writer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type Deployment, deploy } from '../support/deployment/deployment.ts';
 import { listDenials } from '../support/deployment/policies.ts';
 import { createDeletionHandlers } from '../support/drills/deletions.ts';
 import { serveTls } from '../support/loopback.ts';
 import { buildApiEvent } from '../support/members/api-event.ts';
-import { password, startOwner } from '../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../support/multichain.ts';
 import { buildSvIdentities } from '../support/sets/sv-identities.ts';
 
 // Every Lambda of a deployment with all features runs with its own bundle, environment and role. IAM's rules then judge
@@ -84,7 +84,7 @@ async function startNodes() {
   const participant = createDemoParticipant('validator');
   const validator = await startValidatorEndpoint({ participant, tls, accepts: oauth.accepts });
   const chain = await startFakeEthereumNode({ blocks: (await buildToyChain(buildBranch(40, 1))).blocks, head: 5 });
-  const multichain = await startOwner(makeNetwork(5));
+  const multichain = await startNodeWithAllKeys(makeNetwork(5));
   const svIdentities = JSON.stringify(buildSvIdentities());
   const sv = await serveTls(tls, (_, response) => void response.end(svIdentities));
   const ledgerApi = await startLedgerApi();

@@ -10,7 +10,7 @@ import { type MockMultiChainNode, type NodeOptions, startNode } from '../fakes/m
 export const password = 'not-to-be-shown';
 
 /** A node that owns all keys of the network. */
-export async function startOwner(
+export async function startNodeWithAllKeys(
   { chain, keys }: Network,
   options: Partial<NodeOptions> = {},
 ): Promise<MockMultiChainNode> {

@@ -7,7 +7,7 @@ import { loadTestContext, type TestContextOptions } from './context.ts';
 import { generateKeys, runToyBackup } from './sets/toy-sets.ts';
 
 /** When the toy backups finish. */
-export const SEALED_AT = new Date('2026-11-01T00:00:00Z');
+export const BACKED_UP_AT = new Date('2026-11-01T00:00:00Z');
 
 /** The node that the toy backups belong to. Nothing listens at its database's address. */
 export const SET_NODE =
@@ -30,13 +30,13 @@ export function useStatusFolder() {
     keys,
     openVault,
     resolve: (path = '.') => join(cwd, path),
-    sealSet: (slot: string) => runToyBackup({ vault: openVault(), keys, now: () => SEALED_AT }, slot),
-    /** Writes the config, and loads a context whose clock is `hours` after `SEALED_AT`. */
+    sealSet: (slot: string) => runToyBackup({ vault: openVault(), keys, now: () => BACKED_UP_AT }, slot),
+    /** Writes the config, and loads a context whose clock is `hours` after `BACKED_UP_AT`. */
     async load(nodes: readonly string[], { hours = 1, more = '', ...options }: LoadOptions = {}) {
       const head =
         'network: toy-net\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./signing-key.pem }';
       await writeFile(join(cwd, 'ledgerhold.yaml'), `${head}\nnodes: [${nodes.join(', ')}]\n${more}\n`);
-      const clock = { now: () => new Date(SEALED_AT.getTime() + hours * 3_600_000) };
+      const clock = { now: () => new Date(BACKED_UP_AT.getTime() + hours * 3_600_000) };
       return loadTestContext({ cwd, clock, ...options });
     },
   };

@@ -12,7 +12,7 @@ import { findAccessibilityViolations, openConsolePage, waitUntilLoaded } from '.
 import { describeWithChromium } from '../support/console/describe.ts';
 import { startConsoleProgram } from '../support/console/program.ts';
 import { buildToyVault, type ToyVault, writeToyFolder } from '../support/console/toy-vault.ts';
-import { NETWORK, sealBackups } from '../support/growth/long-lives.ts';
+import { NETWORK, writeToyBackups } from '../support/growth/long-histories.ts';
 import { buildToyRun, createToySteps } from '../support/sets/toy-sets.ts';
 
 const HTML = '<img src=x onerror=alert(1)><h1>"text"</h1>';
@@ -20,7 +20,7 @@ const LONG_HTML = `${HTML}${'W'.repeat(5000)}`;
 
 /** Adds a backup, a failed restore test and a suspension with HTML in their texts, and a run that has not ended. */
 async function addAwkwardRecords({ vault, keys }: ToyVault, now: Date): Promise<void> {
-  await sealBackups({ vault, keys, node: 'validator-1' }, [now], { getSource: () => LONG_HTML });
+  await writeToyBackups({ vault, keys, node: 'validator-1' }, [now], { getSource: () => LONG_HTML });
   for (const outcome of ['passed', 'failed'] as const) {
     await recordDrill(vault, keys.signer, {
       format: 'ledgerhold/drill/1',

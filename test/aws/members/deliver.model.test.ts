@@ -14,7 +14,7 @@ import { findVersitygw } from '../../support/emulators/versitygw.ts';
 import { PROXY_FAULTS, type ProxyFault } from '../../support/faulty-proxy.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { MembersOnS3, NETWORK, type TransferMode } from '../../support/members/on-s3.ts';
-import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
 const seeds = listSeeds(50);

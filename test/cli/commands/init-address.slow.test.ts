@@ -9,7 +9,7 @@ import {
   describeWithGeth,
   dumpGenesis,
   sendTransactions,
-  startDev,
+  startDevGeth,
 } from '../../support/chain/geth.ts';
 import { PROGRAM, waitForResult } from '../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -120,10 +120,10 @@ describeWithGeth('1.17.8', 'init with an address', (binary) => {
     await using data = await createTempFolder();
     await using folder = await createTempFolder();
     await using stack = new AsyncDisposableStack();
-    const first = stack.adopt(await startDev(binary, data.path), (each) => each.stop());
+    const first = stack.adopt(await startDevGeth(binary, data.path), (each) => each.stop());
     await first.stop();
     await writeFile(join(folder.path, 'genesis.json'), await dumpGenesis(binary, data.path));
-    const node = stack.adopt(await startDev(binary, data.path), (each) => each.stop());
+    const node = stack.adopt(await startDevGeth(binary, data.path), (each) => each.stop());
     await sendTransactions(node, 2);
     await mkdir(join(data.path, 'bin'));
     await symlink(binary, join(data.path, 'bin/geth'));

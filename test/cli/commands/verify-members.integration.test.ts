@@ -6,7 +6,7 @@ import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 
 describe('verify of a vault with members', () => {
   let cwd = '';
@@ -17,7 +17,7 @@ describe('verify of a vault with members', () => {
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-members-'));
     const { vault, join: joinAs, joinReadable, run, readBack } = createDeliveryFixture();
-    const keys = { signer: unprovenSigner, publicKey: await unprovenSigner.publicKeyPem(), privateKey: '' };
+    const keys = { signer: sharedToySigner, publicKey: await sharedToySigner.publicKeyPem(), privateKey: '' };
     const now = () => new Date('2026-11-01T00:00:00Z');
     const history = await createHistoryRunner({ vault, keys, network: 'acme', now }, 1);
     await history.run('one');
@@ -31,7 +31,7 @@ describe('verify of a vault with members', () => {
       await mkdir(dirname(join(cwd, 'vault', key)), { recursive: true });
       await writeFile(join(cwd, 'vault', key), bytes);
     }
-    await writeFile(join(cwd, 'public.pem'), await unprovenSigner.publicKeyPem());
+    await writeFile(join(cwd, 'public.pem'), await sharedToySigner.publicKeyPem());
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 

@@ -13,7 +13,7 @@ import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const { prices } = getRegionPrices('eu-central-1');
@@ -54,7 +54,7 @@ async function counted(manifests: number, files: number, before: number, chainFi
   }) as Vault;
 
   const common = { ...fixture.registry, vault, journal: { note: () => {}, failure: () => {} }, serves: () => true };
-  const ports = { ...common, signer: unprovenSigner, timeBudgetMs: 1e9, openDestination: fixture.openDestination };
+  const ports = { ...common, signer: sharedToySigner, timeBudgetMs: 1e9, openDestination: fixture.openDestination };
   const member = MemberId.parse('bank-a');
   if (before > 0) await deliverMember({ member }, ports);
   for (let n = 0; n < manifests; n++) {

@@ -60,7 +60,11 @@ describe('a sequencer’s replication', () => {
       { names: 'b', standbys: [site('c')] },
       /^fail .*every commit waits.*\(b\)/,
     ],
-    ['waits for two standbys, and one is gone', { ...SYNCHRONOUS, names: 'FIRST 2 (b, c)' }, /^fail .*every commit waits/],
+    [
+      'waits for two standbys, and one is gone',
+      { ...SYNCHRONOUS, names: 'FIRST 2 (b, c)' },
+      /^fail .*every commit waits/,
+    ],
     ['does not show its standbys', { names: 'b', hidden: 1 }, /^unknown .*may not see/],
     ['hides whether it streams to a standby or to a base backup', { hidden: 1 }, /^unknown .*may not see/],
   ])('a sequencer’s replication is unsafe if it %s', (_, given, text) => {

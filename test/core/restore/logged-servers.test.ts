@@ -4,7 +4,7 @@ import {
   expandToReadersAndSharedServers,
 } from '../../../src/core/restore/logged-servers.ts';
 import { buildPgBackRestRestoreSteps } from '../../../src/core/restore/server-steps.ts';
-import { createSeededRandom } from '../../support/numbers.ts';
+import { createSeededRandom } from '../../support/seeded-random.ts';
 
 const PAIRS = [
   ['app', 'participant'],

@@ -10,7 +10,7 @@ import {
   createRestorePointOffsetLookup,
 } from '../../../src/core/restore/points.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
-import { createSeededRandom } from '../../support/numbers.ts';
+import { createSeededRandom } from '../../support/seeded-random.ts';
 
 const logged = (id: string, role: string, from: number, to: number): ComponentLogWindow => ({
   id,

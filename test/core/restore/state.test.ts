@@ -35,16 +35,36 @@ describe('detecting a restore’s progress from the databases on the server', ()
   test.each<[string, Record<string, string | null>, object]>([
     ['no database exists', {}, { next: 'restore', beside: 'free', names }],
     ['only the old database exists', { db: 'ours since 2020' }, { next: 'restore', beside: 'free', names }],
-    ['the temporary database exists, but has no marker yet', { 'db_n-1': null }, { next: 'restore', beside: 'unmarked', names }],
-    ['the temporary database is partly restored', { db: null, 'db_n-1': mark('restoring') }, { next: 'restore', beside: 'leftover', names }],
-    ['the temporary database is complete', { db: null, 'db_n-1': mark('checked') }, { next: 'switch', old: true, names }],
-    ['the temporary database is complete, and there is no old one', { 'db_n-1': mark('checked') }, { next: 'switch', old: false }],
+    [
+      'the temporary database exists, but has no marker yet',
+      { 'db_n-1': null },
+      { next: 'restore', beside: 'unmarked', names },
+    ],
+    [
+      'the temporary database is partly restored',
+      { db: null, 'db_n-1': mark('restoring') },
+      { next: 'restore', beside: 'leftover', names },
+    ],
+    [
+      'the temporary database is complete',
+      { db: null, 'db_n-1': mark('checked') },
+      { next: 'switch', old: true, names },
+    ],
+    [
+      'the temporary database is complete, and there is no old one',
+      { 'db_n-1': mark('checked') },
+      { next: 'switch', old: false },
+    ],
     [
       'the old database is marked as replaced by the current one',
       { db: 'ours', 'db_before_n-1': mark('replaced', { plan: 'mine', by: 'oid of db' }) },
       { next: 'nothing', old: true, names },
     ],
-    ['the restored database is in place, and there was no old one', { db: mark('in-place') }, { next: 'nothing', old: false }],
+    [
+      'the restored database is in place, and there was no old one',
+      { db: mark('in-place') },
+      { next: 'nothing', old: false },
+    ],
   ])('resuming a database restore picks the right next step when %s', (_, comments, state) => {
     expect(stateOf(comments)).toMatchObject(state);
   });
@@ -53,14 +73,22 @@ describe('detecting a restore’s progress from the databases on the server', ()
 describe('leftovers of another restore of the same backup', () => {
   const second = { ...names, keptAs: 'db_before_n-1.2' };
   test.each<[string, Record<string, string | null>, object]>([
-    ['was put in place by another restore', { db: mark('in-place', another) }, { next: 'restore', beside: 'free', names }],
+    [
+      'was put in place by another restore',
+      { db: mark('in-place', another) },
+      { next: 'restore', beside: 'free', names },
+    ],
     [
       'was kept by an earlier restore',
       { db: null, 'db_before_n-1': mark('replaced', { plan: 'mine', by: 'oid of an earlier db' }) },
       { next: 'restore', beside: 'free', names: second },
     ],
     ['is an old database', { db: null, 'db_before_n-1': null }, { next: 'restore', beside: 'free', names: second }],
-    ['is another restore’s unfinished copy', { 'db_n-1': mark('checked', another) }, { next: 'restore', beside: 'earlier', names }],
+    [
+      'is another restore’s unfinished copy',
+      { 'db_n-1': mark('checked', another) },
+      { next: 'restore', beside: 'earlier', names },
+    ],
     [
       'has been written to by the node',
       { db: null, 'db_n-1': mark('taken-back') },

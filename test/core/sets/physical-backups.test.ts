@@ -39,13 +39,33 @@ const physical = (role: string, from: number, to: number, id = role): ComponentR
 
 describe('the order of physical backups', () => {
   test.each([
-    ['the downstream backup ended where the upstream one began', physical('reader', 1, 5), physical('source', 5, 9), 'proven'],
+    [
+      'the downstream backup ended where the upstream one began',
+      physical('reader', 1, 5),
+      physical('source', 5, 9),
+      'proven',
+    ],
     ['their ranges overlap', physical('reader', 1, 6), physical('source', 5, 9), 'violated'],
     ['the upstream backup came first', physical('reader', 5, 9), physical('source', 1, 5), 'violated'],
-    ['an upstream dump falls within the downstream backup’s range', physical('reader', 1, 6), dump('source', 5), 'violated'],
-    ['a downstream dump falls within the upstream backup’s range', dump('reader', 6), physical('source', 5, 9), 'violated'],
+    [
+      'an upstream dump falls within the downstream backup’s range',
+      physical('reader', 1, 6),
+      dump('source', 5),
+      'violated',
+    ],
+    [
+      'a downstream dump falls within the upstream backup’s range',
+      dump('reader', 6),
+      physical('source', 5, 9),
+      'violated',
+    ],
     ['one backup has both databases', physical('reader', 1, 8, 'x'), physical('source', 2, 9, 'x'), 'proven'],
-    ['one backup has both, and the downstream database is ahead', physical('reader', 3, 8, 'x'), physical('source', 2, 9, 'x'), 'violated'],
+    [
+      'one backup has both, and the downstream database is ahead',
+      physical('reader', 3, 8, 'x'),
+      physical('source', 2, 9, 'x'),
+      'violated',
+    ],
   ])('the order of two physical backups is judged correctly when %s', (_, reader, source, status) => {
     expect(evaluateInvariants({ laws: [LAW], sameIdentity: [], readings: [reader, source] }).status).toBe(status);
   });

@@ -87,10 +87,18 @@ describe('comparing the databases’ ledger positions', () => {
       'reader has no read, which reader-before',
     ],
     ['the upstream database lacks its counter', [reader(1n), known('source', 'source')], 'source has no written'],
-    ['they belong to different event streams', [reader(1n, { scope: 'x' }), source(1n, { scope: 'y' })], 'the read of reader (x)'],
+    [
+      'they belong to different event streams',
+      [reader(1n, { scope: 'x' }), source(1n, { scope: 'y' })],
+      'the read of reader (x)',
+    ],
     ['only one names its event stream', [reader(1n), source(1n, { scope: 'y' })], 'nothing could be compared'],
     ['their units differ', [reader(1n), source(1n, { unit: 'block' })], 'nothing could be compared'],
-    ['a third database follows another event stream', [reader(1n), source(1n), reader(1n, { scope: 'x' }, 'r2')], 'the read of r2 (x)'],
+    [
+      'a third database follows another event stream',
+      [reader(1n), source(1n), reader(1n, { scope: 'x' }, 'r2')],
+      'the read of r2 (x)',
+    ],
     [
       'no consistency rule relates the two databases',
       [reader(1n), reader(1n, {}, 'r2')],

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
-import { buildToyChain, buildToyTransactions, type ToyChain } from '../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions, type ToyChain } from '../../support/chain/toy-chain.ts';
 import { captureRejection } from '../../support/errors.ts';
 import type { Dialect } from './ethereum-dialects.ts';
 import { type EthereumNode, startFakeEthereumNode } from './ethereum-node.ts';

@@ -33,7 +33,7 @@ import type { ReplicaServer } from '../../../src/features/lightning/replica/serv
 import type { RestoreSourceName } from '../../../src/features/lightning/restore/decide.ts';
 import { restoreNewestDatabase } from '../../../src/features/lightning/restore/restore.ts';
 import { packStatements } from '../../../src/features/lightning/statements.ts';
-import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { dumpDatabaseContents } from './contents.ts';
 import { FlakyProxy } from './flaky-proxy.ts';
 import { ModelNode, NodeAborted } from './node.ts';

@@ -1,5 +1,5 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import type { SeededRandom } from '../../support/numbers.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 
 /** Stands between a plugin and a replica, and cuts the connection when told to. */
 export class FlakyProxy {

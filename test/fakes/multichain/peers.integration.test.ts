@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
-import { startOwner } from '../../support/multichain.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
+import { startNodeWithAllKeys } from '../../support/multichain.ts';
 import { makeNetwork } from './network.ts';
 import { createPauseState } from './pausing.ts';
 import { makePeers } from './peers.ts';
@@ -45,8 +45,8 @@ test('two fake MultiChain nodes with one key both spend the same funds, and only
   const network = makeNetwork(1);
   const [{ address } = { address: '' }] = network.keys;
   const peers = makePeers(network.chain);
-  await using one = await startOwner(network, { also: peers.methods(() => one) });
-  await using twin = await startOwner(network, { also: peers.methods(() => twin) });
+  await using one = await startNodeWithAllKeys(network, { also: peers.methods(() => one) });
+  await using twin = await startNodeWithAllKeys(network, { also: peers.methods(() => twin) });
   for (const node of [one, twin]) peers.join(node);
   const txids = [one, twin].map((node) => node.answer('sendassetfrom', address, 'partner', 'gold', 1));
   expect(peers.mine()).toEqual({ valid: [txids[0]], invalid: [txids[1]] });

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 import { readKey } from './codec.ts';
 import { type Chain, type MockMultiChainNode, type NodeOptions, startNode } from './node.ts';
 

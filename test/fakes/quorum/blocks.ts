@@ -1,6 +1,6 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { computeReferenceListRoot } from '../../support/chain/writer.ts';
+import { computeReferenceListRoot } from '../../support/chain/toy-chain.ts';
 import {
   type Account,
   decodeTransaction,

@@ -5,8 +5,8 @@ import { ImportedHistoryJson, toImportedHistoryJson } from '../../../src/feature
 import { HistoryExists, importHistory } from '../../../src/features/backup/import/import-history.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
+import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../support/chain/writer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 

@@ -11,7 +11,7 @@ import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.
 import { assessAndUpdateAlarms, pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { FAULTS, type Fault } from '../../support/checks/faults.ts';
-import { openSite, type Site } from '../../support/checks/site.ts';
+import { openFakeSite, type Site } from '../../support/checks/site.ts';
 import { runWatchdog } from '../../support/checks/watchdog.ts';
 import '../../support/no-pauses.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -115,7 +115,7 @@ describeWithPostgres('every command that reports checks shows the fault, or list
   test.each(ALL_CHECKS.map((check) => ({ ...check, ...FAULTS[check.id] }) as Row))(
     'a fault for health check $id appears in every report, as failed or as not checked',
     async (row) => {
-      await using site = await openSite();
+      await using site = await openFakeSite();
       await row.cause(site, validator);
       const printed = [await expectInStatus(site, row)];
       expectReported(await assessBeforeRestore(await site.load(), {}), row, ['vault', 'config', 'aws']);

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { Assessment } from '../../../src/core/findings.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { changeNewestFile, findVaultFile } from '../../support/checks/faults.ts';
-import { openSite, type Site } from '../../support/checks/site.ts';
+import { openFakeSite, type Site } from '../../support/checks/site.ts';
 import '../../support/no-pauses.ts';
 
 async function readStatus(site: Site) {
@@ -24,7 +24,7 @@ const listVault = (site: Site) => readdir(site.resolve('vault'), { recursive: tr
 
 describe('recorded results of commands', () => {
   test('status warns until a restore test has shown that a backup can be read, decrypted and restored', async () => {
-    await using site = await openSite();
+    await using site = await openFakeSite();
     await useKey(site, 'key.txt');
     await site.backUpUsers();
     const never = { state: 'never' };
@@ -38,7 +38,7 @@ describe('recorded results of commands', () => {
   });
 
   test('`status` and `doctor` print what is wrong, and what is fine only with --verbose', async () => {
-    await using site = await openSite();
+    await using site = await openFakeSite();
     await site.backUpUsers();
     expect((await site.cli('status')).stdout).toMatch(/^warn +users: .*restore never tested/m);
     await site.run('restore', 'test');
@@ -52,7 +52,7 @@ describe('recorded results of commands', () => {
   });
 
   test('a damaged backup is not chosen until its file is repaired', async () => {
-    await using site = await openSite();
+    await using site = await openFakeSite();
     await site.backUpNodes((await site.backUpUsers()).node);
     const putBack = await changeNewestFile(site);
     expect((await extract(site, '--to', 'first')).exit).toBe(1);
@@ -66,7 +66,7 @@ describe('recorded results of commands', () => {
   });
 
   test('changing the encryption key raises an alarm until the new key has decrypted a backup', async () => {
-    await using site = await openSite();
+    await using site = await openFakeSite();
     await useKey(site, 'old.txt');
     const { node } = await site.backUpUsers();
     await useKey(site, 'new.txt');
@@ -83,7 +83,7 @@ describe('recorded results of commands', () => {
   });
 
   test('no verification result is recorded with --no-record, with --vault, or without the signing key', async () => {
-    await using site = await openSite();
+    await using site = await openFakeSite();
     await site.backUpUsers();
     const before = await listVault(site);
     await site.run('verify', '--no-record');
@@ -99,7 +99,7 @@ describe('recorded results of commands', () => {
   });
 
   test('status reports restorability as unknown if the saved verify result is corrupt', async () => {
-    await using site = await openSite();
+    await using site = await openFakeSite();
     await site.backUpUsers();
     await changeNewestFile(site);
     await site.cli('verify');

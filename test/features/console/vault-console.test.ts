@@ -8,7 +8,7 @@ import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
-import { NETWORK, sealBackups } from '../../support/growth/long-lives.ts';
+import { NETWORK, writeToyBackups } from '../../support/growth/long-histories.ts';
 import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
 
 const NOW = new Date('2026-11-21T09:30:00Z');
@@ -226,7 +226,7 @@ describe('polling an unchanged bucket', () => {
     const small = await countPolls({ ...original, vault: original.vault.copy() });
     const vault = original.vault.copy();
     const later = Array.from({ length: 150 }, (_, n) => new Date(NOW.getTime() + (n + 1) * 1000));
-    await sealBackups({ vault, keys: original.keys, node: 'validator-1' }, later);
+    await writeToyBackups({ vault, keys: original.keys, node: 'validator-1' }, later);
     expect(await countPolls({ ...original, vault })).toBeLessThanOrEqual(small + 2);
     expect(small).toBeLessThan(30);
   });

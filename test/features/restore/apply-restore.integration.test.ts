@@ -9,12 +9,12 @@ import { pickAccessBeyondPlan } from '../../../src/features/restore/plan/command
 import type { ProgressEvent, VaultContext } from '../../../src/features/shared/context.ts';
 import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
 import { openNetworkCli } from '../../support/chain/network-cli.ts';
+import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { installToyClient } from '../../support/chain/toy-client.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../support/chain/writer.ts';
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { deployNetwork } from '../../support/restore/deployed-rds.ts';
+import { deployToFakeRds } from '../../support/restore/deployed-rds.ts';
 
 const planFile = 'plan.json';
 
@@ -27,7 +27,7 @@ async function apply(ctx: VaultContext, request: Omit<ApplyRequest, 'plan' | 'pl
 
 describe('a plan for RDS', () => {
   async function planBank() {
-    const network = await deployNetwork(
+    const network = await deployToFakeRds(
       '  - { name: bank, protocol: canton, components: { participant: { rds: ledger } } }\n',
     );
     network.rds.addInstance('ledger', {});

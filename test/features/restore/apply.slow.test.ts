@@ -503,7 +503,11 @@ describeWithPostgres('restore apply', () => {
   /** Everything that must be refused, and the name it is refused by. */
   test.each<[string, string, (plan: RestorePlan, options: ApplyOptions) => Promise<[RestorePlan, ApplyOptions]>]>([
     ['a node that was not stopped', 'FenceMissing', async (plan, { fencedBy: _, ...rest }) => [plan, rest]],
-    ['to run without a trusted public key', 'SetNotProven', async (plan, options) => [plan, { ...options, publicKeys: [] }]],
+    [
+      'to run without a trusted public key',
+      'SetNotProven',
+      async (plan, options) => [plan, { ...options, publicKeys: [] }],
+    ],
     [
       'a plan for another manifest',
       'PlanOutdated',

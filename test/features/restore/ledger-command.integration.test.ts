@@ -9,7 +9,7 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { startOwner } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
 
 let cwd: string;
@@ -22,7 +22,7 @@ test('a ledger-specific command picks the only node of that ledger', async () =>
   const password = 'rpc-password';
   const auth = 'auth: { password: { env: RPC_PASSWORD } }';
   const network = makeNetwork(12);
-  await using master = await startOwner(network, { password });
+  await using master = await startNodeWithAllKeys(network, { password });
   await using standby = await startNode({ chain: network.chain, password });
   standby.answer('pause', 'mining');
   await writeFile(

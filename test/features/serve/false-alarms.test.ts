@@ -12,7 +12,7 @@ import { verifySecondVault } from '../../../src/features/verify/second-vault.ts'
 import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
-import { SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 const SLOT = '2026-11-01T00:00:00Z';
@@ -33,7 +33,7 @@ test('after a signing key rotation, the off-site vault verifies with the new key
 test('an unreadable vault raises its own alarm in addition to the failed-backup alarm', async () => {
   const sent: Notification[] = [];
   const channels = [{ name: 'test', send: async (each: Notification) => void sent.push(each) }];
-  const alarms = createAlarmBoard({ network: 'net', clock: { now: () => SEALED_AT }, channels, warn: () => {} });
+  const alarms = createAlarmBoard({ network: 'net', clock: { now: () => BACKED_UP_AT }, channels, warn: () => {} });
   const signal = AbortSignal.any([]);
   await alarms.raise('RUN_FAILED', 'a', '', { what: 'the vault is unreachable' }, signal);
   const found = toTestAssessment([{ id: 'restorable', subject: 'a', alarm: 'CHECK_FAILED' }]);
@@ -64,7 +64,7 @@ test('an unknown signing key is reported only once it has signed a backup', asyn
     (await assessNetwork(ctx, { reach: ['config'] })).findings.filter(({ id }) => id === 'signing');
   await storeSignerPublicKey(vault, keys.signer);
   expect(await check()).toEqual([]);
-  await runToyBackup({ vault, keys, now: () => SEALED_AT }, 'other');
+  await runToyBackup({ vault, keys, now: () => BACKED_UP_AT }, 'other');
   expect(await check()).toMatchObject([{ severity: 'fail', remedy: expect.stringMatching(/who made toy-1\/2/) }]);
 });
 

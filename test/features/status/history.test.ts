@@ -5,12 +5,12 @@ import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../src/features/
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { SEALED_AT, useStatusFolder } from '../../support/status-folder.ts';
+import { BACKED_UP_AT, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 
 test('`history` lists a chain’s backed-up block ranges from genesis on', async () => {
-  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
+  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => BACKED_UP_AT };
   await (await createHistoryRunner(place, 5)).run('one');
   const ctx = createTestVaultContext({ cwd: folder.resolve() }, { vault: 'vault' });
   const history = await readChainHistory(ctx);

@@ -9,7 +9,7 @@ import { updateMember } from '../../../src/vault/members/members.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 
@@ -40,7 +40,7 @@ test.each([
   ['changed to say that it passed', (text: string) => text.replace('"failed"', '"passed"')],
 ])('status reports a restore test record that is %s', async (_, change) => {
   await folder.sealSet('one');
-  const at = SEALED_AT.toISOString();
+  const at = BACKED_UP_AT.toISOString();
   const about = {
     format: 'ledgerhold/drill/1',
     network: 'toy-net',
@@ -60,7 +60,7 @@ test.each([
 });
 
 test('a chain’s status shows its files and the age of its recovery point', async () => {
-  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
+  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => BACKED_UP_AT };
   await (await createHistoryRunner(place, 5)).run('one');
   const result = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
   expect(result).toMatchObject({ status: 'ON_TIME', chains: [{ files: 2, unfinished: false, rpoSeconds: 3600 }] });
@@ -69,7 +69,7 @@ test('a chain’s status shows its files and the age of its recovery point', asy
 
 test('status reads each node, chain and consortium member from the vault only once', async () => {
   await folder.sealSet('one');
-  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
+  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => BACKED_UP_AT };
   await (await createHistoryRunner(place, 5)).run('one');
   const ctx = await folder.load([SET_NODE, CHAIN_NODE_CONFIG]);
   const vault = await ctx.openVault();

@@ -6,7 +6,7 @@ import { ChainFilesJson, toChainFilesJson } from '../../../src/features/verify/c
 import { DumpsJson, toDumpsJson } from '../../../src/features/verify/dumps-json.ts';
 import { verifyChainFiles } from '../../../src/features/verify/verify-chain-files.ts';
 import { verifyDumpFilesRestorableTogether } from '../../../src/features/verify/verify-dumps.ts';
-import { buildToyChain } from '../../support/chain/writer.ts';
+import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { createTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { renderPlainDump } from '../../support/sets/canton-dumps.ts';

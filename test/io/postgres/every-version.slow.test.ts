@@ -7,9 +7,9 @@ import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
+  createFeatureDatabase,
   type FeatureServer,
   LEFT_OUT_BY_NODE,
-  makeFeatures,
   ROLES,
   readAllRows,
   runNodeWorkload,
@@ -58,7 +58,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
       }
       // conda-forge builds ICU into its servers from 17 on.
       const { rowCount: icu } = await admin.query(`SELECT FROM pg_collation WHERE collname = 'en-US-x-icu'`);
-      await makeFeatures(server, 'origin', icu === 1);
+      await createFeatureDatabase(server, 'origin', icu === 1);
       await answers(own.url('origin', ROLES.node), ODD_TEXTS);
     }
   });

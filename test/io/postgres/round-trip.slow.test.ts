@@ -11,9 +11,9 @@ import { openDatabaseServer } from '../../../src/io/postgres/servers/database-se
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
 import {
+  createFeatureDatabase,
   type FeatureServer,
   LEFT_OUT_BY_NODE,
-  makeFeatures,
   normalizeSchemaDump,
   ROLES,
   readAllRows,
@@ -40,7 +40,7 @@ describeWithPostgres('a database with every kind of object', () => {
     }
     const connect = (database: string, user?: string) => connectPostgres(server.url(database, user));
     there = { admin, folder: server.socketDir, version: Number.parseInt(server.version, 10), connect };
-    await makeFeatures(there, 'origin', true);
+    await createFeatureDatabase(there, 'origin', true);
     dump = await dumped('origin', '-Fc', '-Z0');
   });
   afterAll(async () => {

@@ -9,8 +9,8 @@ import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../../sr
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createDeployedDelivery } from '../../support/members/delivery-turns.ts';
-import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createDeployedDelivery } from '../../support/members/deployed-delivery.ts';
+import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 describe('listing the members of a deployed network', () => {
@@ -356,7 +356,7 @@ describe('destinations of a deployed delivery', () => {
     await join('bank-a');
     const fault = { name: 'ANOTHER_OWNER', message: 'm', remedy: 'r' };
     const members = (await readMembers(vault)).members.map(({ value }) => value);
-    const ports = { ...registry, signer: unprovenSigner, signal: AbortSignal.any([]) };
+    const ports = { ...registry, signer: sharedToySigner, signal: AbortSignal.any([]) };
     const [end] = await deliverOrThrow(
       { ...ports, openDestination: () => createRefusingDestination('x', fault) },
       members,

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { ByteFilter } from '../../../src/core/ports.ts';
 import { findFirstWorstOrLastStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
-import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
+import { backUpWithFiles, createBackupKmsMock } from '../../support/drills/files.ts';
 import { createDrillFixture, type DrillFixture } from '../../support/drills/fixture.ts';
 import { healthy, whole } from '../../support/sets/toy-sets.ts';
 
@@ -19,7 +19,7 @@ async function createFixtureWith({ dumps = false, opens = true, identities = who
     }
   };
   const fixture: DrillFixture = createDrillFixture(opens ? { decrypt } : {});
-  await sealWithFiles(fixture, { identities, ...(dumps && { app: healthy.app, ledger }) }, kms.encryption);
+  await backUpWithFiles(fixture, { identities, ...(dumps && { app: healthy.app, ledger }) }, kms.encryption);
   return { ...fixture, kms: kms.state };
 }
 
@@ -98,7 +98,7 @@ describe('a restore test on AWS that may decrypt', () => {
   test('a restore test reports the cause of a failure, not each file that it could not decrypt because of it', async () => {
     const kms = createBackupKmsMock();
     const fixture = createDrillFixture({ decrypt: kms.decrypt });
-    await sealWithFiles(fixture, { ...whole, app: healthy.app }, kms.encryption);
+    await backUpWithFiles(fixture, { ...whole, app: healthy.app }, kms.encryption);
     const step = fixture.steps['drillOpen'];
     if (step === undefined) throw new Error('there is no such step');
     const ends = {

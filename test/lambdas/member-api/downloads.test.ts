@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { putSigned } from '../../../src/vault/documents.ts';
 import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-fixture.ts';
-import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from '../../support/members/toy-deliveries.ts';
 
 const sha256 = (bytes: Uint8Array | string) => createHash('sha256').update(bytes).digest('hex');
 
@@ -91,7 +91,7 @@ describe('the operator’s access to a chain’s backups', () => {
     const cited = { key: 'sets/validator-1/runs/slot-1/1/receipts/participant.end.json', sha256: sha256('private') };
     fixture.vault.objects.set(cited.key, Buffer.from('private'));
     const forged = { ...manifest, seq: 3, agreement: cited, records: [cited] };
-    await putSigned(fixture.vault, unprovenSigner, key, forged);
+    await putSigned(fixture.vault, sharedToySigner, key, forged);
     expect(await fixture.call(OPERATOR, 'GET', download(3, key))).toMatchObject({ status: 200 });
     expect(await fixture.call(OPERATOR, 'GET', download(3, cited.key))).toMatchObject({ status: 404 });
   });

@@ -6,7 +6,7 @@ import { appendReceipt, readDeliveredState } from '../../../src/vault/members/de
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
 import { appendReadBack, loadNewestReadBack, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';
 import { BANK_A, BANK_B, createApiFixture } from '../../support/members/api-fixture.ts';
-import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
@@ -182,7 +182,7 @@ test('a consortium member’s status omits a chain with damaged backups, and sho
   const fixture = createApiFixture();
   await fixture.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
   await new ToyHistory(fixture.vault).seal(Buffer.from('a'));
-  await new ToyHistory(fixture.vault, unprovenSigner, 'second').seal(Buffer.from('b'));
+  await new ToyHistory(fixture.vault, sharedToySigner, 'second').seal(Buffer.from('b'));
   fixture.vault.objects.set('chain/second/manifests/00000001.json', Buffer.from('{}'));
   const { status, json } = await fixture.call(BANK_A, 'GET', '/members/bank-a');
   expect({ status, behind: json.behind }).toMatchObject({

@@ -13,7 +13,7 @@ import {
   matchesAlarmMetric,
   OTHER_STACK_SCOPES,
   parseAlarmKind,
-} from '../../support/alarms/state.ts';
+} from '../../support/alarms/cloudwatch.ts';
 import {
   IDENTITIES,
   IDENTITIES_KEY,

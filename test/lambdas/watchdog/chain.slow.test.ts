@@ -7,7 +7,7 @@ import { Config } from '../../../src/config/schema.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
-import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 import { startWatchdogFixture, type WatchdogFixture } from '../../support/alarms/watchdog-fixture.ts';
 import { CHAIN_NODE, createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';

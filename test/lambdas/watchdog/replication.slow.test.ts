@@ -10,7 +10,7 @@ import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
-import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 
 const configWith = (sequencer: string, participant = '') => `
 network: acme

@@ -7,7 +7,7 @@ import {
   getRunbookPath,
   isDrillAlarm,
 } from '../../../src/core/alarms/alarms.ts';
-import { type AlarmProperties, OTHER_STACK_SCOPES, parseAlarmKind } from '../../support/alarms/state.ts';
+import { type AlarmProperties, OTHER_STACK_SCOPES, parseAlarmKind } from '../../support/alarms/cloudwatch.ts';
 import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
 
 const COMPONENTS = ['identities', 'validator-app', 'participant'];

@@ -13,7 +13,7 @@ import { VaultUnavailable } from '../../../src/core/vault.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
 import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';

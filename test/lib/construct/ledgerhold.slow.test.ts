@@ -22,7 +22,7 @@ import { renderConstructReference } from '../../../scripts/document-construct.ts
 import { groupNodesIntoStacks } from '../../../src/config/node-groups.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { flattenIntrinsics, listActions, listStatements } from '../../support/second-stacks.ts';
+import { flattenIntrinsics, listActions, listStatements } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };
 const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };

@@ -15,7 +15,7 @@ import {
   listStatements,
   NODE,
   S3,
-} from '../../support/second-stacks.ts';
+} from '../../support/second-vault-stacks.ts';
 
 const { main, second } = createStacks();
 if (second === undefined) throw new Error('the second vault has a stack');

@@ -7,7 +7,7 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { extractDefinitionWithStepNames } from '../../../lib/workflow-definition.ts';
 import { getSecondVaultRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { type AlarmProperties, evaluateAlarm } from '../../support/alarms/state.ts';
+import { type AlarmProperties, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 import {
   COPIER,
   createStacks,
@@ -16,7 +16,7 @@ import {
   listStatements,
   ROLE,
   S3,
-} from '../../support/second-stacks.ts';
+} from '../../support/second-vault-stacks.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const { main, second } = createStacks();

@@ -6,8 +6,8 @@ import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { listRolePermissions } from '../../../scripts/role-permissions.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
-import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
+import { backUpWithFiles, createBackupKmsMock } from '../../support/drills/files.ts';
 import { createDrillFixture } from '../../support/drills/fixture.ts';
 import { ACCOUNT, type Call, createIamSimulator, type Iam, REGION } from '../../support/iam.ts';
 import { whole } from '../../support/sets/toy-sets.ts';
@@ -188,7 +188,7 @@ describe('the roles of a restore test', () => {
     await fixture.drill();
     const kms = createBackupKmsMock();
     const files = createDrillFixture({ decrypt: kms.decrypt });
-    await sealWithFiles(files, whole, kms.encryption);
+    await backUpWithFiles(files, whole, kms.encryption);
     await files.drill();
     const roles = {
       drillBegin: 'DrillBegin',

@@ -5,7 +5,7 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 import { ACCOUNT, createIamSimulator, type Iam, REGION } from '../../support/iam.ts';
 
 const PARTS = {

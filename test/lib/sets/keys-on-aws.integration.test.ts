@@ -26,7 +26,7 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
-import { password, startOwner } from '../../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../../support/multichain.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -115,7 +115,7 @@ function deployed(
 describe('the keys of a MultiChain node in a stack', () => {
   test('a MultiChain node’s keys are in a verified backup, and in the node’s secret from then on', async () => {
     const { chain, keys } = makeNetwork(20);
-    await using node = await startOwner({ chain, keys });
+    await using node = await startNodeWithAllKeys({ chain, keys });
     const { vault, seen, backup, receipt, current } = deployed(node);
     const state = await backup();
     expect(state).toMatchObject({ sealManifest: { verdict: 'proven' }, promoteIdentities: { promoted: [SECRET] } });
@@ -132,7 +132,7 @@ describe('the keys of a MultiChain node in a stack', () => {
 
   test('MultiChain keys too large for a secret are stored in the vault, and the secret points there', async () => {
     const network = makeNetwork(20);
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     for (const key of network.keys) node.put({ address: key.address, key, label: randomBytes(3000).toString('hex') });
     const { backup, receipt, current } = deployed(node);
     await backup();
@@ -142,7 +142,7 @@ describe('the keys of a MultiChain node in a stack', () => {
   });
 
   test('a MultiChain node’s keys are fetched without TLS only inside a private network', async () => {
-    await using node = await startOwner(makeNetwork(1));
+    await using node = await startNodeWithAllKeys(makeNetwork(1));
     const withoutPlace = (source: CaptureSource | undefined) => {
       if (source === undefined || !('fetched' in source)) return source;
       const { private: _, ...fetched } = source.fetched;
@@ -153,7 +153,7 @@ describe('the keys of a MultiChain node in a stack', () => {
   });
 
   test('a MultiChain node that refuses to export its keys fails a backup on AWS as it does locally', async () => {
-    await using node = await startOwner(makeNetwork(1), { fixed: { dumpprivkey: 5 } });
+    await using node = await startNodeWithAllKeys(makeNetwork(1), { fixed: { dumpprivkey: 5 } });
     const error = await captureRejection(deployed(node).backup());
     expect(error).toMatchObject({ name: 'NotMultiChain' });
     expect(dumpError(error)).not.toContain(password);

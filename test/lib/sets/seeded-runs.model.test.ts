@@ -7,7 +7,7 @@ import type { LocalStep } from '../../../src/features/backup/runtime/local-step.
 import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { createSeededRandom } from '../../support/numbers.ts';
+import { createSeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
 import { COMPONENTS, createSeededFixture, protocol, type SeededFixture } from '../../support/sets/seeded-fixture.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

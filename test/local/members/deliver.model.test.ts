@@ -18,8 +18,8 @@ import { createHistoryFixture, type HistoryFixture } from '../../support/chain/t
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { PROGRAM } from '../../support/cli/fixture.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
 const seeds = listSeeds(50);

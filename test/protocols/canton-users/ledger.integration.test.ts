@@ -18,7 +18,7 @@ import {
   startLedgerApi,
 } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { readAll } from '../../support/sentinels.ts';
+import { readAllFiles } from '../../support/secret-finder.ts';
 
 behavesLikeAProtocol(cantonUsers, {});
 behavesLikeALedger(cantonUsersLedger, {
@@ -84,7 +84,7 @@ describe('the users of a participant', () => {
   });
 
   test('a participant’s users are stored only encrypted, and backup metadata has just their count', async () => {
-    for (const { name, bytes } of await readAll(join(cwd, 'vault'))) {
+    for (const { name, bytes } of await readAllFiles(join(cwd, 'vault'))) {
       expect([name, bytes.includes('alice')]).toEqual([name, false]);
     }
     expect(await json('show', 'bank-users/1')).toMatchObject({ signed: { facts: { 'users.users': '3' } } });

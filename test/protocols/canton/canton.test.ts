@@ -131,11 +131,7 @@ describe('a Canton node’s ledger position', () => {
   });
 
   test.each([
-    [
-      'the lowest watermark of its online instances',
-      instances(['190', 't'], ['180', 't'], ['110', 'f']),
-      '180',
-    ],
+    ['the lowest watermark of its online instances', instances(['190', 't'], ['180', 't'], ['110', 'f']), '180'],
     ['the highest watermark after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
   ])('a sequencer’s ledger position is %s', (_, facts, value) => {

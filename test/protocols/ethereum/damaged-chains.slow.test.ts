@@ -2,7 +2,6 @@ import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { createKeccak256, type Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { verifyBytes } from '../../support/chain/verify-blocks.ts';
 import {
   buildIbft2Seal,
   buildIbftSeal,
@@ -13,7 +12,8 @@ import {
   type Seal,
   type ToyBlock,
   type ToyChain,
-} from '../../support/chain/writer.ts';
+} from '../../support/chain/toy-chain.ts';
+import { verifyBytes } from '../../support/chain/verify-blocks.ts';
 
 const ommer = RLP.decode(RLP.encode([1, 2, 3]));
 /** Every form that a block has: no body, transactions of each form, ommers, withdrawals, later fields. */

@@ -6,8 +6,8 @@ import {
   verifyBlockStream,
   verifyRangeFile,
 } from '../../../src/protocols/ethereum/export-range.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
-import { buildQbftSeal, buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
 
 let chain: ToyChain;
 beforeAll(async () => {

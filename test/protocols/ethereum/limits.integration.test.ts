@@ -6,7 +6,7 @@ import { encodeRlp } from '../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { readEraBlocks } from '../../../src/protocols/ethereum/files/era-blocks.ts';
 import { wrapRlpList } from '../../../src/protocols/ethereum/files/receipts.ts';
 import { verifySealedChain } from '../../support/chain/sealed-chain.ts';
-import { buildQbftSeal, buildToyChain } from '../../support/chain/writer.ts';
+import { buildQbftSeal, buildToyChain } from '../../support/chain/toy-chain.ts';
 
 test('a block with too many items in one RLP list is refused', () => {
   const countItems = (count: number) => {

@@ -8,7 +8,7 @@ import { createKeccak256, type Keccak, toHex } from '../../../src/protocols/ethe
 import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
-import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../support/chain/recordings.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {

@@ -9,7 +9,7 @@ import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startLightningRpc } from '../../support/lightning-rpc.ts';
-import { createSecretFinder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAllFiles } from '../../support/secret-finder.ts';
 
 const secret = randomBytes(32);
 const id = deriveNodeId(secret);
@@ -96,7 +96,7 @@ describe('a Core Lightning node', () => {
 
   test('a Lightning backup leaves no secret unencrypted anywhere', async () => {
     const find = createSecretFinder(new Map([['hsm_secret', secret.toString('latin1')]]));
-    for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
+    for (const { name, bytes } of await readAllFiles(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
   test('emergency.recover is read from disk if Core Lightning is too old to serve it over RPC', async () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { derivePrivateKeyAddress, deriveScriptAddress } from '../../../src/protocols/multichain/addresses.ts';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 
 interface Derivation {
   readonly pubkeyhash_version: string;

@@ -9,7 +9,7 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
-import { password, startOwner } from '../../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../../support/multichain.ts';
 
 const binary = findVersitygw();
 
@@ -59,7 +59,7 @@ nodes:
   const json = async (...args: string[]) => (await runCli([...args, '--json'], { cwd })).json();
 
   test('a MultiChain node is backed up to a bucket, verified, and restored after it is lost', async () => {
-    await using master = await startOwner(network);
+    await using master = await startNodeWithAllKeys(network);
     await configure(master.origin);
     expect(await json('doctor')).toMatchObject({ code: 'HEALTHY' });
     expect(await json('backup')).toMatchObject({ code: 'SEALED', verdict: 'proven' });

@@ -14,7 +14,7 @@ import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.
 import { makePeers, type Peers } from '../../fakes/multichain/peers.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serve } from '../../support/loopback.ts';
-import { startOwner } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
 
 const password = randomUUID();
@@ -200,7 +200,7 @@ nodes:
     const port = Number(new URL(master?.origin ?? '').port);
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
-    await using _returned = await startOwner(network, { password, port });
+    await using _returned = await startNodeWithAllKeys(network, { password, port });
     expect((await cli('backup', '--slot', 'later')).stderr).toContain('another running node both have the private key');
   });
 

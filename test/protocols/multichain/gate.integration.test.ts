@@ -8,7 +8,7 @@ import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { startOwner } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain.ts';
 
 const password = randomUUID();
 const network = makeNetwork(3);
@@ -38,7 +38,7 @@ nodes:
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-gate-'));
     await generateSigningKeyFile(at('signing-key.pem'));
-    await using master = await startOwner(network, { password });
+    await using master = await startNodeWithAllKeys(network, { password });
     await config(master.origin);
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'SEALED' });
     // A backup of the keys alone disturbs nobody.

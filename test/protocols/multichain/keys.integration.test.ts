@@ -13,7 +13,7 @@ import { deriveKey, deriveScriptAddress } from '../../fakes/multichain/codec.ts'
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, type NodeOptions, Refusal, startNode } from '../../fakes/multichain/node.ts';
 import { serve } from '../../support/loopback.ts';
-import { buildNodeConfig, createFetchPorts, password, startOwner } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, password, startNodeWithAllKeys } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 
@@ -59,7 +59,7 @@ describe('backing up a wallet', () => {
       // What was watched only becomes the node's own meanwhile.
       if (dumped === 8) node.put({ address: watched.address, key: watched, label: '' });
     };
-    await using node = await startOwner(network, { before });
+    await using node = await startNodeWithAllKeys(network, { before });
     node.put({ address: watched.address, label: 'partner' });
     const { keys, watchOnly } = await capture(node);
     expect(keys.map(({ address }) => address).sort()).toEqual([...node.wallet.keys()].sort());
@@ -73,13 +73,13 @@ describe('backing up a wallet', () => {
       const key = deriveKey(randomBytes(32), network.chain.parameters);
       if (method === 'dumpprivkey') node.put({ address: key.address, key, label: '' });
     };
-    await using node = await startOwner(network, { before });
+    await using node = await startNodeWithAllKeys(network, { before });
     await expect(capture(node)).rejects.toMatchObject({ name: 'WalletChanging' });
   });
 
   test('a wallet backup waits for a node whose request queue is full', async () => {
     const busy = [false, true, false, true];
-    await using node = await startOwner(makeNetwork(3), { isBusy: () => busy.shift() ?? false });
+    await using node = await startNodeWithAllKeys(makeNetwork(3), { isBusy: () => busy.shift() ?? false });
     expect((await capture(node)).keys.length).toBe(3);
     expect(busy).toEqual([]);
   });
@@ -99,7 +99,7 @@ describe('backing up a wallet', () => {
     ['NotMultiChain', { fixed: { getinfo: 5 } }, {}],
     ['KeyOfOtherAddress', { fixed: { dumpprivkey: 'VEurfDfrJ87N8B8n7bUeLQQnLeJ56wek43afgY6wgrZMR2zL36wqhgAj' } }, {}],
   ])('a wallet backup fails with %s, and stores nothing', async (name, options, more) => {
-    await using node = await startOwner(makeNetwork(3), options);
+    await using node = await startNodeWithAllKeys(makeNetwork(3), options);
     const stored: Buffer[] = [];
     const error = await captureRejection(
       createKeysComponent(buildNodeConfig(node.origin, more)).capture(createFetchPorts(stored)),
@@ -113,7 +113,7 @@ describe('backing up a wallet', () => {
 
   test('a wallet backup refuses a node that lost its wallet.dat but still lists its addresses', async () => {
     const network = makeNetwork(2);
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     for (const { address } of network.keys) node.put({ address, isLost: true });
     await expect(capture(node)).rejects.toMatchObject({
       name: 'NoPrivateKeys',
@@ -124,9 +124,9 @@ describe('backing up a wallet', () => {
 
   test('a wallet backup includes the key of a configured address that the node does not list', async () => {
     const network = makeNetwork(2);
-    await using listing = await startOwner({ ...network, keys: network.keys.slice(1) });
+    await using listing = await startNodeWithAllKeys({ ...network, keys: network.keys.slice(1) });
     const fixed = { listaddresses: listing.answer('listaddresses', '*', true, 2000, 0) };
-    await using node = await startOwner(network, { fixed });
+    await using node = await startNodeWithAllKeys(network, { fixed });
     const [change] = network.keys;
     const foreign = deriveKey(randomBytes(32), network.chain.parameters).address;
     const { keys } = await capture(node, { addresses: [change?.address, foreign] });
@@ -134,7 +134,7 @@ describe('backing up a wallet', () => {
   });
 
   test('a wallet backup does not shorten the time for which a wallet is unlocked', async () => {
-    await using node = await startOwner(makeNetwork(1), { passphrase: password });
+    await using node = await startNodeWithAllKeys(makeNetwork(1), { passphrase: password });
     node.answer('walletpassphrase', password, 86_400);
     const before = node.answer('getwalletinfo');
     await capture(node, { walletPassphrase: { env: 'PASSWORD' } });
@@ -142,7 +142,7 @@ describe('backing up a wallet', () => {
   });
 
   test('a backup relocks an encrypted MultiChain wallet only if it was locked before', async () => {
-    await using node = await startOwner(makeNetwork(2), { passphrase: password, isDamaged: true });
+    await using node = await startNodeWithAllKeys(makeNetwork(2), { passphrase: password, isDamaged: true });
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     expect((await capture(node, more)).keys).toHaveLength(2);
     expect(node.calls.get('walletlock')).toBe(1);
@@ -153,7 +153,7 @@ describe('backing up a wallet', () => {
 
   test('a wallet backup includes a multisig address that the node only watches', async () => {
     const network = makeNetwork(1);
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     const address = deriveScriptAddress('51', network.chain.parameters);
     node.answer('importaddress', address, 'escrow');
     expect(await capture(node)).toMatchObject({ watchOnly: [{ address, label: 'escrow' }], scripts: [] });
@@ -163,7 +163,7 @@ describe('backing up a wallet', () => {
     const network = makeNetwork(1);
     const [{ address } = { address: '' }] = network.keys;
     network.chain.balances.set(address, { block: 41, balance: [{ name: 'silver', assetref: null, qty: 5 }] });
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     expect(await capture(node)).toMatchObject({ balances: { [address]: [{ name: 'silver', qty: 5 }] } });
   });
 
@@ -171,7 +171,7 @@ describe('backing up a wallet', () => {
     const ends = (method: string) => {
       if (method === 'dumpprivkey') void node[Symbol.asyncDispose]();
     };
-    const node = await startOwner(makeNetwork(2), { before: ends });
+    const node = await startNodeWithAllKeys(makeNetwork(2), { before: ends });
     const stored: Buffer[] = [];
     const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts(stored));
     await expect(capturing).rejects.toMatchObject({ name: 'HostUnreachable' });
@@ -180,14 +180,14 @@ describe('backing up a wallet', () => {
 
   test('a wallet backup stores a key once if the node lists its address twice', async () => {
     const network = makeNetwork(3);
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     const twice = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
-    await using other = await startOwner(network, { fixed: { listaddresses: [...twice, ...twice] } });
+    await using other = await startNodeWithAllKeys(network, { fixed: { listaddresses: [...twice, ...twice] } });
     expect((await capture(other)).keys.length).toBe(3);
   });
 
   test('a wallet backup stores nothing from a truncated response', async () => {
-    await using node = await startOwner(makeNetwork(3));
+    await using node = await startNodeWithAllKeys(makeNetwork(3));
     await using proxy = await serve(async (request, response) => {
       const { headers, method = '' } = request;
       const body = await text(request);
@@ -205,7 +205,7 @@ describe('backing up a wallet', () => {
   });
 
   test('a wrong RPC password fails with RpcRefused', async () => {
-    await using node = await startOwner(makeNetwork(1));
+    await using node = await startNodeWithAllKeys(makeNetwork(1));
     const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts([], 'wrong'));
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
   });
@@ -214,7 +214,7 @@ describe('backing up a wallet', () => {
     const network = makeNetwork(2);
     const [one, other] = network.keys;
     if (one === undefined || other === undefined) throw new Error('no keys');
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     node.put({ address: one.address, key: { ...one, text: other.text } });
     const error = await captureRejection(capture(node));
     expect(error).toMatchObject({ name: 'KeyOfOtherAddress', message: expect.stringContaining(one.address) });
@@ -224,7 +224,7 @@ describe('backing up a wallet', () => {
 describe('restoring a wallet’s keys', () => {
   const captured = async (network: Network, prepare?: (node: MockMultiChainNode) => void): Promise<Buffer> => {
     const stored: Buffer[] = [];
-    await using node = await startOwner(network);
+    await using node = await startNodeWithAllKeys(network);
     prepare?.(node);
     await createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts(stored));
     return stored[0] ?? Buffer.of();
@@ -380,7 +380,7 @@ describe('restoring a wallet’s keys', () => {
     network.chain.permissions = network.chain.permissions.map((each) => ({ ...each, type: 'mine' }));
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     const stored: Buffer[] = [];
-    await using old = await startOwner(network, { passphrase: password, isDamaged: true });
+    await using old = await startNodeWithAllKeys(network, { passphrase: password, isDamaged: true });
     await createKeysComponent(buildNodeConfig(old.origin, more)).capture(createFetchPorts(stored));
     await using node = await startNode({ chain: network.chain, password });
     expect(
@@ -453,7 +453,7 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
   };
 
   test('verification finds a key for each of the wallet’s addresses, and rejects another wallet’s keys', async () => {
-    await using node = await startOwner({ chain, keys });
+    await using node = await startNodeWithAllKeys({ chain, keys });
     const stored: Buffer[] = [];
     const captured = await captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
@@ -463,16 +463,16 @@ describe('keys that are backed up after a copy of wallet.dat', () => {
   });
 
   test('a key backup includes addresses that are in wallet.dat but that the node does not list', async () => {
-    await using node = await startOwner({ chain, keys });
+    await using node = await startNodeWithAllKeys({ chain, keys });
     const [, ...rest] = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
-    await using other = await startOwner({ chain, keys }, { fixed: { listaddresses: rest } });
+    await using other = await startNodeWithAllKeys({ chain, keys }, { fixed: { listaddresses: rest } });
     const captured = await captureKeys(buildNodeConfig(other.origin), createFetchPorts([]), copied);
     expect(captured.notes).toMatchObject({ keys: '4' });
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
   });
 
   test('a key backup fails if it lacks a key that is in wallet.dat, and names the address', async () => {
-    await using node = await startOwner({ chain, keys: keys.slice(1) });
+    await using node = await startNodeWithAllKeys({ chain, keys: keys.slice(1) });
     const stored: Buffer[] = [];
     const capturing = captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);
     await expect(capturing).rejects.toMatchObject({

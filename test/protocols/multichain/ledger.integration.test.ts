@@ -8,7 +8,7 @@ import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { createSecretFinder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAllFiles } from '../../support/secret-finder.ts';
 
 const password = randomUUID();
 const { chain, keys } = makeNetwork(130);
@@ -83,7 +83,7 @@ describe('a running MultiChain node', () => {
 
   test('a MultiChain backup leaves no private key unencrypted anywhere', async () => {
     const find = createSecretFinder(new Map(own.map(({ address, text }) => [address, text])));
-    for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
+    for (const { name, bytes } of await readAllFiles(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 
   test('a MultiChain node gets a warning about addresses that no backup has yet', async () => {

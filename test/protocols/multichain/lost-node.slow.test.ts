@@ -11,7 +11,7 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, Refusal, startNode } from '../../fakes/multichain/node.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../../support/cli/fixture.ts';
 import { listProcesses } from '../../support/processes.ts';
-import { createSecretFinder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAllFiles } from '../../support/secret-finder.ts';
 
 const password = randomUUID();
 const { chain, keys } = makeNetwork(1000);
@@ -49,7 +49,7 @@ async function watched(child: ChildProcess): Promise<ProgramResult> {
     // Looks once more after the end, at what is left.
     for (let isLast = false; !isLast; ) {
       isLast = isOver;
-      for (const { name, bytes } of await readAll(cwd))
+      for (const { name, bytes } of await readAllFiles(cwd))
         for (const secret of find(bytes)) seen.add(`${secret} in ${name}`);
       for (const { line } of await listProcesses())
         for (const secret of find(Buffer.from(line))) seen.add(`${secret} in ${line}`);

@@ -8,9 +8,9 @@ import { deriveKey } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { startOwner } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
-import { createSecretFinder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAllFiles } from '../../support/secret-finder.ts';
 
 const password = randomUUID();
 const auth = 'auth: { password: { env: RPC_PASSWORD } }';
@@ -44,7 +44,7 @@ nodes:
   beforeEach(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-standby-'));
     network = makeNetwork(12);
-    master = await startOwner(network, { password });
+    master = await startNodeWithAllKeys(network, { password });
     standby = await startNode({ chain: network.chain, password });
     const own = deriveKey(randomBytes(32), network.chain.parameters);
     standby.put({ address: own.address, key: own, label: '' });
@@ -82,7 +82,7 @@ nodes:
     const { stdout, exit } = await cli('multichain', 'sync-standby', '--node', 'master');
     expect([exit, stdout]).toEqual([0, expect.stringContaining('In sync: the standby of master has all 15 addresses')]);
     const find = createSecretFinder(new Map(network.keys.map(({ text }) => [text, text])));
-    expect((await readAll(cwd)).flatMap(({ bytes }) => find(bytes))).toEqual([]);
+    expect((await readAllFiles(cwd)).flatMap(({ bytes }) => find(bytes))).toEqual([]);
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
@@ -143,7 +143,7 @@ nodes:
 
   test('copying an encrypted wallet’s keys to a standby gives a warning', async () => {
     await master[Symbol.asyncDispose]();
-    master = await startOwner(network, { password, passphrase: password });
+    master = await startNodeWithAllKeys(network, { password, passphrase: password });
     standby.answer('pause', 'mining');
     await config(`, standby: { rpc: '${standby.origin}', ${auth} }, walletPassphrase: { env: RPC_PASSWORD }`);
     expect(await sync()).toMatchObject({

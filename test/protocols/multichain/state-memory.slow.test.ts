@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { PROGRAM } from '../../support/cli/fixture.ts';
 import { measurePeakMemory } from '../../support/memory.ts';
-import { startReplicaFixture } from '../../support/replica.ts';
+import { startReplicaFixture } from '../../support/multichain-replica.ts';
 
 const FILES = 16;
 

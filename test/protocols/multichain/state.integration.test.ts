@@ -8,7 +8,7 @@ import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
 import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '../../../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 
 const record = {
   path: RECORD_PATH,

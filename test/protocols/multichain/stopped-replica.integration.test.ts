@@ -8,7 +8,7 @@ import { listDataFolderComponentIfConfigured } from '../../../src/protocols/mult
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { makeReplica } from '../../fakes/multichain/replica.ts';
-import { buildNodeConfig, createFetchPorts, password, startOwner } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, password, startNodeWithAllKeys } from '../../support/multichain.ts';
 
 describe('the files of a replica that is stopped', () => {
   let folder = '';
@@ -19,7 +19,7 @@ describe('the files of a replica that is stopped', () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-asleep-'));
     await makeReplica(folder, { port: 0, password, keys: 2 });
     await writeFile(join(folder, 'blocks', 'blk00000.dat'), 'blocks');
-    node = await startOwner(makeNetwork(2));
+    node = await startNodeWithAllKeys(makeNetwork(2));
     lock = new DatabaseSync(join(folder, '.lock'));
     lock.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE');
   });

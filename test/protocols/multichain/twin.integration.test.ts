@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { multichainFence } from '../../../src/protocols/multichain/fence/fence.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { buildNodeConfig, createFetchPorts, password } from '../../support/multichain.ts';
 

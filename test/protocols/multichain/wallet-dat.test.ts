@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals';
 import { extractOwnedAddresses } from '../../../src/protocols/multichain/state/copied-wallet.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { buildWalletDat } from '../../fakes/multichain/wallet-dat.ts';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 
 describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   const file = (name: string) => readFileSync(getRecordingPath(`multichain/${name}`));

@@ -13,8 +13,8 @@ import {
 } from '../../../src/protocols/multichain/wallet-file-formats.ts';
 import { listWalletFileComponents } from '../../../src/protocols/multichain/wallet-files.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
-import { buildNodeConfig, createFetchPorts, startOwner } from '../../support/multichain.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
+import { buildNodeConfig, createFetchPorts, startNodeWithAllKeys } from '../../support/multichain.ts';
 
 describeWithRecordings('a file that a real node wrote of its wallet', () => {
   const read = (content: string, bytes: Uint8Array) => WALLET_FILE_READINGS[content]?.(bytes);
@@ -46,7 +46,7 @@ describe('backing up the node’s own wallet export', () => {
   test.each([0, 1])(
     'a backup removes the wallet export afterwards, and a killed run’s leftovers (file %s)',
     async (which) => {
-      await using node = await startOwner(makeNetwork(2));
+      await using node = await startNodeWithAllKeys(makeNetwork(2));
       const file = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }))[which];
       if (file === undefined) throw new Error('no file');
       // A folder cannot be overwritten, like a file of another user.
@@ -68,7 +68,7 @@ describe('backing up the node’s own wallet export', () => {
     const before = (method: string, [path]: readonly unknown[]) => {
       if (method === 'dumpwallet') writeFileSync(String(path), '# Wallet dump created by MultiChain\n# * Best block');
     };
-    await using node = await startOwner(makeNetwork(2), { before, fixed: { dumpwallet: null } });
+    await using node = await startNodeWithAllKeys(makeNetwork(2), { before, fixed: { dumpwallet: null } });
     const stored: Buffer[] = [];
     const [, dump] = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }));
     await expect(dump?.capture(createFetchPorts(stored))).rejects.toMatchObject({ name: 'WalletNotWritten' });
@@ -79,7 +79,7 @@ describe('backing up the node’s own wallet export', () => {
     const root = join(folder, 'container');
     const walletFolder = join(folder, 'shm');
     for (const path of [walletFolder, join(root, walletFolder)]) await mkdir(path, { recursive: true });
-    await using node = await startOwner(makeNetwork(1), { root });
+    await using node = await startNodeWithAllKeys(makeNetwork(1), { root });
     const config = buildNodeConfig(node.origin, { walletFolder });
     for (const file of listWalletFileComponents(config)) {
       await expect(file.capture(createFetchPorts([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
@@ -91,7 +91,7 @@ describe('backing up the node’s own wallet export', () => {
   });
 
   test('a backup fails with a named error if the folder for wallet exports does not exist', async () => {
-    await using node = await startOwner(makeNetwork(1));
+    await using node = await startNodeWithAllKeys(makeNetwork(1));
     for (const file of listWalletFileComponents(
       buildNodeConfig(node.origin, { walletFolder: join(folder, 'missing') }),
     )) {

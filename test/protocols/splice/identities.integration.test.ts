@@ -134,7 +134,12 @@ describe('fetchIdentities', () => {
       'violation',
     ],
     ['a dump without keys', answering({ ...buildIdentitiesDump(), keys: [] }), 'NotIdentities', 'violation'],
-    ['a dump without a topology snapshot', answering({ ...buildIdentitiesDump(), authorizedStoreSnapshot: '' }), 'NotIdentities', 'violation'],
+    [
+      'a dump without a topology snapshot',
+      answering({ ...buildIdentitiesDump(), authorizedStoreSnapshot: '' }),
+      'NotIdentities',
+      'violation',
+    ],
     [
       'a key without its encryption',
       answering({ ...buildIdentitiesDump(), keys: buildIdentitiesDump().keys.slice(0, 2) }),

@@ -23,7 +23,7 @@ import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { generateKeys, toyProtocol } from '../sets/toy-sets.ts';
-import { type Datapoint, parseEmbeddedMetrics } from './state.ts';
+import { type Datapoint, parseEmbeddedMetrics } from './cloudwatch.ts';
 import { CREDENTIALS } from './watched-stack.ts';
 
 export const KEYS = ['signing', 'envelope', 'bucket'].map((id) => `arn:aws:kms:eu-central-1:111111111111:key/${id}`);

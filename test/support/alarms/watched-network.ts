@@ -8,8 +8,8 @@ import { PROGRAM } from '../cli/fixture.ts';
 import { COMMON_CONFIG, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
 import { BIN, findEmulatorBin } from '../emulators/emulator.ts';
 import type { Ministack } from '../emulators/ministack.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm, parseEmbeddedMetrics } from './cloudwatch.ts';
 import type { RunbookReader } from './runbook.ts';
-import { type AlarmProperties, type Datapoint, evaluateAlarm, parseEmbeddedMetrics } from './state.ts';
 
 const run = promisify(execFile);
 

@@ -4,7 +4,7 @@ import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
-import type { AlarmProperties } from './state.ts';
+import type { AlarmProperties } from './cloudwatch.ts';
 
 export const CREDENTIALS = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:credentials-AbCdEf';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { type CliResult, runCli } from '../cli/cli.ts';
 import { generateKeys } from '../sets/toy-sets.ts';
+import { buildToyChain } from './toy-chain.ts';
 import { buildBranch } from './toy-network.ts';
-import { buildToyChain } from './writer.ts';
 
 /** A folder with the config of one chain, whose fake node listens on loopback. */
 export interface ChainCli extends AsyncDisposable {

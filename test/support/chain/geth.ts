@@ -57,7 +57,7 @@ export async function runGeth(binary: string, args: readonly string[]): Promise<
 }
 
 /** Starts a node that seals a block for each transaction, on a datadir that may hold such a chain already. */
-export function startDev(binary: string, datadir: string): Promise<GethNode> {
+export function startDevGeth(binary: string, datadir: string): Promise<GethNode> {
   return startGeth(binary, datadir, ['--dev', '--cache', '128', '--nodiscover', '--maxpeers', '0']);
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type EthereumNode, type EthereumNodeOptions, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { runCli } from '../cli/cli.ts';
 import { generateKeys } from '../sets/toy-sets.ts';
-import type { ToyBlock } from './writer.ts';
+import type { ToyBlock } from './toy-chain.ts';
 
 /** When block 0 was made. Each further block comes a minute later. */
 const GENESIS_MS = Date.parse('2026-11-01T00:00:00Z');

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RLP } from '@ethereumjs/rlp';
 import type { Client } from 'pg';
+import { buildToyChain, type ToyBlock, type ToyChain } from './toy-chain.ts';
 import type { ToyNode } from './toy-network.ts';
-import { buildToyChain, type ToyBlock, type ToyChain } from './writer.ts';
 
 /** The tables in which Tessera stores payloads. */
 export const TESSERA_SCHEMA = `

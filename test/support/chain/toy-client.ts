@@ -9,6 +9,6 @@ export async function installToyClient(folder: string) {
   await chmod(binary, 0o755);
   const log = join(folder, 'toy.log');
   await writeFile(log, '');
-  const verbs = async () => (await readFile(log, 'utf8')).split('\n').filter((line) => line !== '');
-  return { binary, environment: { TOY_LOG: log }, verbs };
+  const listSubcommands = async () => (await readFile(log, 'utf8')).split('\n').filter((line) => line !== '');
+  return { binary, environment: { TOY_LOG: log }, listSubcommands };
 }

@@ -10,8 +10,8 @@ import { getCanonicalRecords, readHistory } from '../../../src/vault/chain/histo
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, type Keys } from '../sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
+import { buildToyChain } from './toy-chain.ts';
 import { buildBranch, createToySource, ToyNode } from './toy-network.ts';
-import { buildToyChain } from './writer.ts';
 
 export const CHAIN_NODE = NodeName.parse('consortium');
 

@@ -3,7 +3,7 @@ import { Instant } from '../../../src/core/names.ts';
 import { compareBlockWithValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
-import { buildToyChain, buildToyTransactions, type ToyBlock, type ToyChain } from './writer.ts';
+import { buildToyChain, buildToyTransactions, type ToyBlock, type ToyChain } from './toy-chain.ts';
 
 /** A node that holds one toy chain, which a test may lengthen, replace or cut. */
 export class ToyNode implements ChainNode {

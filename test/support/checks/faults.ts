@@ -22,11 +22,11 @@ import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { NodeOptions } from '../../fakes/multichain/node.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../chain/toy-chain.ts';
 import { buildBranch, extendChain } from '../chain/toy-network.ts';
-import { buildQbftSeal, buildToyChain, type ToyChain } from '../chain/writer.ts';
 import { startLightningRpc } from '../lightning-rpc.ts';
 import { serve, serveTcp } from '../loopback.ts';
-import { startOwner } from '../multichain.ts';
+import { startNodeWithAllKeys } from '../multichain.ts';
 import { writeFakeBackrest } from '../postgres/fake-backrest.ts';
 import type { DemoNetwork } from '../sets/demo-network.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../sets/toy-sets.ts';
@@ -105,7 +105,7 @@ export async function backUpChain(site: Site) {
 async function backUpMultiChain(site: Site) {
   const network = makeNetwork(2);
   const start = async (options: Partial<NodeOptions> = {}) =>
-    site.keep(await startOwner(network, { password: site.password, ...options }));
+    site.keep(await startNodeWithAllKeys(network, { password: site.password, ...options }));
   const toNode = ({ origin }: { readonly origin: string }) =>
     `{ name: master, protocol: multichain, blockchain: chain-1, rpc: '${origin}', ${AUTH} }`;
   const master = await start();

@@ -7,7 +7,7 @@ import { createEmptyParticipant, startLedgerApi } from '../../fakes/canton/ledge
 import { runCli } from '../cli/cli.ts';
 import { loadTestContext } from '../context.ts';
 import { serve } from '../loopback.ts';
-import { deployNetwork } from '../restore/deployed-rds.ts';
+import { deployToFakeRds } from '../restore/deployed-rds.ts';
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
@@ -17,8 +17,8 @@ export const AWS_ACCOUNT = "account: '111111111111', region: eu-central-1";
 export const RDS_NODE = '{ name: bank, protocol: canton, components: { participant: { rds: ledger } } }';
 
 /** An operator's folder with a config and a vault. All that it names, AWS included, is a fake on loopback. */
-export async function openSite() {
-  const network = await deployNetwork(`  - ${RDS_NODE}\n`);
+export async function openFakeSite() {
+  const network = await deployToFakeRds(`  - ${RDS_NODE}\n`);
   const { folder, now } = network;
   const account = await startAwsAccount();
   const pings: string[] = [];
@@ -106,4 +106,4 @@ export async function openSite() {
   return site;
 }
 
-export type Site = Awaited<ReturnType<typeof openSite>>;
+export type Site = Awaited<ReturnType<typeof openFakeSite>>;

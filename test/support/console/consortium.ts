@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildToyChain } from '../chain/toy-chain.ts';
 import { buildBranch } from '../chain/toy-network.ts';
-import { buildToyChain } from '../chain/writer.ts';
 import { runCli } from '../cli/cli.ts';
 import { type CliFixture, startCliFixture } from '../cli/fixture.ts';
 import { readRequestBody, serve } from '../loopback.ts';

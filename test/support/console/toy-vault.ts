@@ -7,9 +7,9 @@ import { toInstant } from '../../../src/core/names.ts';
 import { readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
+import { buildToyChain } from '../chain/toy-chain.ts';
 import { buildBranch } from '../chain/toy-network.ts';
-import { buildToyChain } from '../chain/writer.ts';
-import { listTimesUpTo, NETWORK, sealBackups, writeChainRuns } from '../growth/long-lives.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns, writeToyBackups } from '../growth/long-histories.ts';
 import { deliverOrThrow } from '../members/deliver-or-throw.ts';
 import { generateKeys, type Keys } from '../sets/toy-sets.ts';
 
@@ -30,7 +30,7 @@ interface ToyVaultSize {
 export async function buildToyVault({ backups, chainBackups, members, now }: ToyVaultSize): Promise<ToyVault> {
   const vault = new CountingVault();
   const keys = generateKeys();
-  await sealBackups({ vault, keys, node: 'validator-1' }, listTimesUpTo(now, backups, 1));
+  await writeToyBackups({ vault, keys, node: 'validator-1' }, listTimesUpTo(now, backups, 1));
   const chain = await buildToyChain(buildBranch(chainBackups, 1));
   await writeChainRuns({ vault, keys, node: 'settlement' }, chain, listTimesUpTo(now, chainBackups, 1));
   const registry = { vault, clock: { now: () => now }, network: NETWORK, by: 'the operator' };

@@ -41,7 +41,7 @@ export function createBackupKmsMock() {
 }
 
 /** Backs up `app`, `ledger` and `identities`. Those in `files` become encrypted files, the others RDS snapshots. */
-export async function sealWithFiles(
+export async function backUpWithFiles(
   { vault, here, now }: DrillFixture,
   files: Readonly<Record<string, Reading>>,
   encryption: Encryption,

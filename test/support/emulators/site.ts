@@ -16,9 +16,9 @@ import type { Ministack } from './ministack.ts';
 import { getCliEnvironment } from './operator.ts';
 
 /** An operator's folder, with the credentials of one account and Region of the emulator. */
-export type Site = Awaited<ReturnType<typeof openSite>>;
+export type Site = Awaited<ReturnType<typeof openEmulatorSite>>;
 
-export async function openSite(emulator: Ministack, name: string, place: { account: string; region: string }) {
+export async function openEmulatorSite(emulator: Ministack, name: string, place: { account: string; region: string }) {
   const { account, region } = place;
   const home = join(emulator.home, name);
   await mkdir(home);

@@ -8,13 +8,13 @@ import { type ReadBounds, readBackAndVerifyMemberFiles } from '../../../src/vaul
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
-import { ToyHistory, unprovenSigner } from './toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from './toy-deliveries.ts';
 
 /** A vault with a history, and members whose stores are in memory. */
 export function createDeliveryFixture() {
   const vault = new MemoryVault();
   const history = new ToyHistory(vault);
-  const second = new ToyHistory(vault, unprovenSigner, 'second');
+  const second = new ToyHistory(vault, sharedToySigner, 'second');
   const stores = new Map<string, MemberStore>();
   let now = Date.parse('2026-11-01T00:00:00Z');
   const clock = { now: () => new Date(now) };
@@ -68,7 +68,7 @@ export function createDeliveryFixture() {
     const ports = {
       ...registry,
       vault: counted,
-      signer: unprovenSigner,
+      signer: sharedToySigner,
       openDestination: boundedBy(timer),
       signal,
       ...hooks,
@@ -92,7 +92,7 @@ export function createDeliveryFixture() {
     readBack: async (member: string, bounds: ReadBounds = { bytes: 1e9 }) => {
       const found = await readMember(vault, member);
       if (found === undefined) throw new Error(`there is no ${member}`);
-      const ports = { ...registry, signer: unprovenSigner, openDestination, signal: AbortSignal.any([]) };
+      const ports = { ...registry, signer: sharedToySigner, openDestination, signal: AbortSignal.any([]) };
       return readBackAndVerifyMemberFiles(ports, found.value, bounds);
     },
     /** Registers a member that lets us read, and makes it a target. */

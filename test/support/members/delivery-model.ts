@@ -14,13 +14,13 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { getSignatureKey } from '../../../src/vault/layout.ts';
 import { type DeliverBounds, type DeliveryResult } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+import { CrashableVault, type PlannedFailure } from '../../fakes/crashable-vault.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { CrashableVault, type PlannedFailure } from '../../fakes/mortal-vault.ts';
 import { collect } from '../bytes.ts';
-import type { SeededRandom } from '../numbers.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { VirtualTime } from '../virtual-time.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
-import { createToySigner, ToyHistory, unprovenSigner } from './toy-deliveries.ts';
+import { createToySigner, sharedToySigner, ToyHistory } from './toy-deliveries.ts';
 
 /** The keys that members may receive. The rest of a vault is private. */
 const SHARED =
@@ -57,7 +57,7 @@ export interface Process {
 }
 
 export interface DeliveryRequest {
-  readonly doom?: PlannedFailure | undefined;
+  readonly plannedFailure?: PlannedFailure | undefined;
   readonly bounds?: DeliverBounds;
   /** Milliseconds until the delivery is aborted. */
   readonly patience?: number;
@@ -107,7 +107,7 @@ export class DeliveryModel {
   constructor(random: SeededRandom, from: ReadonlyMap<string, Uint8Array> = new Map()) {
     this.#random = random;
     for (const [key, bytes] of from) this.vault.objects.set(key, bytes);
-    this.histories = ['consortium', 'second'].map((node) => new ToyHistory(this.vault, unprovenSigner, node));
+    this.histories = ['consortium', 'second'].map((node) => new ToyHistory(this.vault, sharedToySigner, node));
   }
 
   placeAt(path: string): ModelDestination {
@@ -181,7 +181,7 @@ export class DeliveryModel {
   async deliver(request: DeliveryRequest = {}): Promise<DeliveryOutcome> {
     const members = (await readMembers(this.vault)).members.map(({ value }) => value);
     const due = members.filter((member) => isDeliveryDue(member, this.time.clock.now())).map(({ member }) => member);
-    const vault = new CrashableVault(this.vault, request.doom);
+    const vault = new CrashableVault(this.vault, request.plannedFailure);
     const refused = () => members.filter(({ member }) => process.refused.has(member));
     const process: Process = { vault, due: new Set(due), refused: new Map() };
     const stop = new AbortController();
@@ -192,7 +192,7 @@ export class DeliveryModel {
       () => {},
     );
     const openDestination = (member: Member) => this.#destination(process, member);
-    const ports = { ...this.registry, vault, signer: unprovenSigner, openDestination, signal, timer: this.time };
+    const ports = { ...this.registry, vault, signer: sharedToySigner, openDestination, signal, timer: this.time };
     try {
       const ends = await deliverOrThrow(ports, members, request.bounds);
       return {

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { PolicyDocument } from '../../../src/core/members/bucket-policy.ts';
-import { resolveTemplate } from './filled-template.ts';
 import { type HclFile, parseHcl } from './hcl.ts';
 import { BUCKET, KEY, MEMBER, REGION } from './iam.ts';
+import { resolveTemplate } from './resolve-template.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 

@@ -21,7 +21,7 @@ export function createToySigner(): Signer {
 }
 
 /** A shared signer, for tests that do not care which key signs. */
-export const unprovenSigner = createToySigner();
+export const sharedToySigner = createToySigner();
 
 const hashText = (text: string): string => `0x${createHash('sha256').update(text).digest('hex')}`;
 const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex') as Sha256;
@@ -39,7 +39,7 @@ export class ToyHistory {
   #seq = 0;
   #blocks = 0;
 
-  constructor(vault: Vault, signer: Signer = unprovenSigner, node = 'consortium') {
+  constructor(vault: Vault, signer: Signer = sharedToySigner, node = 'consortium') {
     this.vault = vault;
     this.signer = signer;
     this.node = node;

@@ -1,7 +1,7 @@
 import type pg from 'pg';
 import type { LeftOut } from '../../../src/core/restore/left-out.ts';
 
-/** A server for `makeFeatures`: its superuser's connection, and a way to connect as other users. */
+/** A server for `createFeatureDatabase`: its superuser's connection, and a way to connect as other users. */
 export interface FeatureServer {
   readonly admin: pg.Client;
   connect(database: string, user?: string): Promise<pg.Client>;
@@ -88,7 +88,7 @@ const run = async (client: pg.Client, statements: readonly string[]): Promise<vo
 };
 
 /** Creates a database with all of the objects above, and its tablespace. `ROLES` must exist already. */
-export async function makeFeatures(server: FeatureServer, database: string, icu: boolean): Promise<void> {
+export async function createFeatureDatabase(server: FeatureServer, database: string, icu: boolean): Promise<void> {
   const { admin, folder } = server;
   const sorts = icu && server.version >= 15 ? `LOCALE_PROVIDER icu ICU_LOCALE 'en-US'` : '';
   await run(admin, [

@@ -7,7 +7,7 @@ import { startServerOrReturnLogTail } from '../../../src/io/postgres/servers/pro
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 
 /** Settings with which a server can have standbys, and commits wait for those that it names. */
-export const REPLICATES = { wal_level: 'replica', max_wal_senders: '5', synchronous_commit: 'on' };
+export const REPLICATION_SETTINGS = { wal_level: 'replica', max_wal_senders: '5', synchronous_commit: 'on' };
 
 export interface StandbyServer {
   readonly port: number;
@@ -15,7 +15,7 @@ export interface StandbyServer {
   stop(): Promise<void>;
 }
 
-/** A hot standby that streams from a throwaway server with the settings `REPLICATES`. */
+/** A hot standby that streams from a throwaway server with the settings `REPLICATION_SETTINGS`. */
 export async function startStandby(primary: ThrowawayPostgres, name: string): Promise<StandbyServer> {
   const { tools, password } = primary;
   const { uid, gid } = await stat(primary.socketDir);
@@ -30,7 +30,7 @@ export async function startStandby(primary: ThrowawayPostgres, name: string): Pr
     // PostgreSQL replays a log only with at least the connections of the server that wrote it.
     const settings = { max_connections: '500', shared_buffers: '16MB', listen_addresses: '127.0.0.1', fsync: 'off' };
     const server = await startServerOrReturnLogTail(tools, folder, owner, {
-      ...REPLICATES,
+      ...REPLICATION_SETTINGS,
       ...settings,
       hot_standby: 'on',
     });

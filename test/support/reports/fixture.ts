@@ -151,7 +151,7 @@ export async function createReportFixture() {
 export type ReportFixture = Awaited<ReturnType<typeof createReportFixture>>;
 
 /** A day in which every control is met, with a node, a chain and a member. */
-export async function createGoodDay(): Promise<ReportFixture> {
+export async function createCompliantDay(): Promise<ReportFixture> {
   const fixture = await createReportFixture();
   await fixture.join(0, 'bank-a');
   await fixture.backUp([0, 4, 8, 12, 16, 20]);

@@ -43,7 +43,7 @@ const INSTANTLY_AVAILABLE: Handlers = Object.fromEntries(
  * A network on a fake RDS. Backups use the config as last deployed, and the command line uses the current one. `nodes`
  * is the config's list of nodes.
  */
-export async function deployNetwork(nodes: string) {
+export async function deployToFakeRds(nodes: string) {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-deployed-'));
   let ahead = 0;
   const now = (): Date => new Date(Date.now() + ahead);
@@ -128,4 +128,4 @@ export async function deployNetwork(nodes: string) {
   };
 }
 
-export type DeployedNetwork = Awaited<ReturnType<typeof deployNetwork>>;
+export type DeployedNetwork = Awaited<ReturnType<typeof deployToFakeRds>>;

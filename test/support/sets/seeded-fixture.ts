@@ -10,7 +10,7 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type Fault, type LoggedCall } from '../../fakes/snapshots/rds.ts';
 import { becomeAvailableAfter, holdStatus, holdStatusThen, type Lifecycle } from '../../fakes/snapshots/state.ts';
 import { AnswerLost, type Call, type Params, Refusal } from '../../fakes/snapshots/wire.ts';
-import type { SeededRandom } from '../numbers.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { type Keys, toyProtocol } from './toy-sets.ts';
 
 /** `app` and `wallet` are backed up in parallel, then `ledger`, then `archive`. */

@@ -10,10 +10,10 @@ import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { isVaultKey } from '../../../src/vault/uncited.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
+import { buildToyChain, type ToyChain } from '../../support/chain/toy-chain.ts';
 import { CHAIN_NODE, createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
-import { buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
-import { listTimesUpTo, NETWORK, writeChainRuns } from '../../support/growth/long-lives.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../support/growth/long-histories.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();

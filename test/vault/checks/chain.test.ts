@@ -6,9 +6,9 @@ import { readChainState } from '../../../src/vault/chain/state.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../support/chain/writer.ts';
-import { listTimesUpTo, NETWORK, writeChainRuns } from '../../support/growth/long-lives.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../support/growth/long-histories.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();

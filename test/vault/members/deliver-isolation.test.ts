@@ -8,7 +8,7 @@ import { type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
@@ -155,7 +155,7 @@ describe('a fault in one chain, member or registration', () => {
     await run();
     const signal = AbortSignal.any([]);
     await deliverOrThrow(
-      { ...registry, signer: unprovenSigner, openDestination, signal },
+      { ...registry, signer: sharedToySigner, openDestination, signal },
       old === undefined ? [] : [old],
     );
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
@@ -173,7 +173,7 @@ describe('what is delivered', () => {
       Buffer.from(vault.objects.get('chain/consortium/manifests/00000001.json') ?? []).toString(),
     );
     const previous = sha256(vault.objects.get('chain/consortium/manifests/00000001.json') ?? bytes(''));
-    await putSigned(vault, unprovenSigner, 'chain/consortium/manifests/00000002.json', {
+    await putSigned(vault, sharedToySigner, 'chain/consortium/manifests/00000002.json', {
       ...first,
       seq: 2,
       previous,
@@ -194,7 +194,7 @@ describe('what is delivered', () => {
       Buffer.from(vault.objects.get('chain/consortium/manifests/00000001.json') ?? []).toString(),
     );
     const other = { ...first, seq: 2, previous: '0'.repeat(64), records: [] };
-    await putSigned(vault, unprovenSigner, 'chain/consortium/manifests/00000002.json', other);
+    await putSigned(vault, sharedToySigner, 'chain/consortium/manifests/00000002.json', other);
     await expect(run()).rejects.toBeInstanceOf(HistoryDamaged);
     expect(held('bank-a')).not.toContain('chain/consortium/manifests/00000002.json');
   });

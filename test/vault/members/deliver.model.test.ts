@@ -3,15 +3,15 @@ import { getMemberKey } from '../../../src/vault/layout.ts';
 import { isDamageError } from '../../../src/vault/members/deliverables.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
 import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
-import { checkReceiptInvariants, checkReceiptsVerify } from '../../support/members/delivery-laws.ts';
 import {
   DeliveryModel,
   type DeliveryOutcome,
   type DeliveryRequest,
   newSigner,
 } from '../../support/members/delivery-model.ts';
-import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { checkReceiptInvariants, checkReceiptsVerify } from '../../support/members/receipt-invariants.ts';
+import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
 const seeds = listSeeds(500);
@@ -31,7 +31,7 @@ beforeAll(async () => {
   for (const id of MEMBERS.filter((each) => each !== JOINER)) await model.join(id, `/${id}/1`);
   await updateMember(model.registry, PICKY, { what: 'set', chains: ['consortium'] });
   await model.set(WITNESS, 'no files');
-  await storeSignerPublicKey(model.vault, unprovenSigner);
+  await storeSignerPublicKey(model.vault, sharedToySigner);
   begun = model.vault.objects;
 });
 
@@ -68,7 +68,7 @@ class Run {
     const { model } = this;
     const history = this.#random.one(model.histories);
     if (this.#random.chance(0.1) && history.signer !== newSigner) {
-      for (const each of model.histories) Object.assign(each, { signer: newSigner, endorser: unprovenSigner });
+      for (const each of model.histories) Object.assign(each, { signer: newSigner, endorser: sharedToySigner });
       this.did.push('rotate');
     }
     const least = history.isEmpty ? 1 : 0;

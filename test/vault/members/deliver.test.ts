@@ -4,7 +4,7 @@ import { Instant } from '../../../src/core/names.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
@@ -102,7 +102,13 @@ describe('delivery to members', () => {
       await time.after(item.kind === 'file' ? 550 : 50, signal), put(item, ...rest)
     );
     const members = (await readMembers(vault)).members.map(({ value }) => value);
-    const ports = { ...registry, clock: time.clock, vault: slow, signer: unprovenSigner, openDestination: () => store };
+    const ports = {
+      ...registry,
+      clock: time.clock,
+      vault: slow,
+      signer: sharedToySigner,
+      openDestination: () => store,
+    };
     await time.drive(deliverOrThrow({ ...ports, signal }, members, { concurrency: 32 }));
     // What a member cannot have at once are the two halves of each seal, and those of the seals before it.
     expect(time.now() * 100).toBeLessThan(3_600_000 / 2);

@@ -19,7 +19,7 @@ import { readMember } from '../../../src/vault/members/members.ts';
 import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
 import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 
 /** A member with three receipts and two proofs. */
 async function fixture() {
@@ -37,7 +37,7 @@ async function fixture() {
   const member = async () => (await readMember(vault, 'bank-a'))?.value as Member;
   const json = (key: string) => JSON.parse(Buffer.from(vault.objects.get(key) ?? []).toString());
   /** Writes other bytes under a key, with a signature of that signer. */
-  const signAgain = async (key: string, value: object, signer: Signer = unprovenSigner) => {
+  const signAgain = async (key: string, value: object, signer: Signer = sharedToySigner) => {
     const bytes = toCanonicalBytes({ ...value, signer: await signer.fingerprint() });
     vault.objects.set(key, bytes);
     vault.objects.set(getSignatureKey(key, sha256(bytes)), await signer.sign(bytes));
@@ -197,7 +197,7 @@ describe('two deliveries at once', () => {
     const member = (await readMember(vault, 'bank-a'))?.value as Member;
     const state = await readDeliveredState(vault, member);
     const append = (before: typeof state, ...delivered: Delivered[]) =>
-      appendReceipt({ ...registry, signer: unprovenSigner }, member, before, { url: 'x', delivered, cursors: {} });
+      appendReceipt({ ...registry, signer: sharedToySigner }, member, before, { url: 'x', delivered, cursors: {} });
     return { state, append, standing: () => readDeliveredState(vault, member) };
   }
 

@@ -5,7 +5,7 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { createMemberCopy, createThreeRunHistory } from '../../support/members/copy.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 let fixture: HistoryFixture;
@@ -32,12 +32,12 @@ test('after a signing key rotation, a member’s copy still verifies with the ol
   await join('bank-a');
   await run();
   const successor = createToySigner();
-  Object.assign(history, { signer: successor, endorser: unprovenSigner });
+  Object.assign(history, { signer: successor, endorser: sharedToySigner });
   await history.seal(Buffer.from('b'));
   await run();
   const vault = new MemoryVault();
   for (const [key, bytes] of storeOf('bank-a').objects) vault.objects.set(key, bytes);
-  const publicKeys = [await unprovenSigner.publicKeyPem()];
+  const publicKeys = [await sharedToySigner.publicKeyPem()];
   const report = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'bytes' });
   expect(report).toMatchObject({ status: 'proven', heads: [{ seq: 2 }], findings: [{ code: 'SIGNER_SUCCEEDED' }] });
   expect(report.findings[0]?.text).toContain(await successor.fingerprint());

@@ -7,7 +7,7 @@ import { readMember } from '../../../src/vault/members/members.ts';
 import { findRunsOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 
 type World = ReturnType<typeof createDeliveryFixture>;
 
@@ -122,7 +122,7 @@ describe('a destination that another vault has filled', () => {
     vault.objects.set(begun, Buffer.from('{}'));
     await run();
     vault.objects.delete(begun);
-    const publicKeys = [await unprovenSigner.publicKeyPem()];
+    const publicKeys = [await sharedToySigner.publicKeyPem()];
     const { members } = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'structure' });
     const note = { level: 'note', code: 'PLACE_UNCHECKED', text: expect.stringContaining('not checked') };
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
@@ -152,7 +152,7 @@ describe('a copy that is newer than the vault', () => {
     await now.run();
     // Its first manifest has the same bytes.
     await before.history.seal(Buffer.from('a'));
-    if (rotates) Object.assign(before.history, { endorser: unprovenSigner, signer: createToySigner() });
+    if (rotates) Object.assign(before.history, { endorser: sharedToySigner, signer: createToySigner() });
     for (const body of 'bcdef') await before.history.seal(Buffer.from(body));
     const store = now.storeOf('bank-a');
     for (const [key, bytes] of before.vault.objects) if (!store.objects.has(key)) store.objects.set(key, bytes);

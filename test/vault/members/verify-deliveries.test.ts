@@ -15,7 +15,7 @@ import { endorseKey } from '../../../src/vault/trust.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 
 const DAY = 86_400;
 
@@ -45,7 +45,7 @@ let fixture: World;
 let publicKey: string;
 beforeAll(async () => {
   fixture = await filled();
-  publicKey = await unprovenSigner.publicKeyPem();
+  publicKey = await sharedToySigner.publicKeyPem();
 });
 
 const prove = (vault: MemoryVault, more = {}): Promise<VerifyReport> =>
@@ -72,7 +72,7 @@ async function signAgain<T extends DeliveryReceipt | ReadBack>(
   objects: Objects,
   key: string,
   change: (value: T) => object,
-  signer: Signer = unprovenSigner,
+  signer: Signer = sharedToySigner,
 ): Promise<void> {
   const value = JSON.parse(Buffer.from(objects.get(key) ?? []).toString());
   let bytes = toCanonicalBytes({ ...value, ...change(value), signer: await signer.fingerprint() });
@@ -225,14 +225,24 @@ const WRONG: readonly Wrong[] = [
     receipt(4),
   ],
   ['a receipt that drops keys sent earlier', again(receipt(4), () => ({ trust: [] })), 'TRUST_WRONG', receipt(4)],
-  ['an audit result whose date goes backwards', proofAgain(proof(4), ({ day }) => ({ day: day - 7 })), 'READ_BACK_WRONG', proof(4)],
+  [
+    'an audit result whose date goes backwards',
+    proofAgain(proof(4), ({ day }) => ({ day: day - 7 })),
+    'READ_BACK_WRONG',
+    proof(4),
+  ],
   [
     'an audit result that claims days never audited',
     proofAgain(proof(4), ({ receipts }) => ({ upTo: Array.from({ length: 7 }, () => receipts) })),
     'READ_BACK_WRONG',
     proof(4),
   ],
-  ['an audit result that claims too many verified files', proofAgain(proof(8), () => ({ proven: 1 })), 'READ_BACK_WRONG', proof(8)],
+  [
+    'an audit result that claims too many verified files',
+    proofAgain(proof(8), () => ({ proven: 1 })),
+    'READ_BACK_WRONG',
+    proof(8),
+  ],
 ];
 
 describe('verifying deliveries to members', () => {
@@ -323,7 +333,7 @@ describe('verifying deliveries to members', () => {
     const signer = createToySigner();
     const vault = await changed(async (all) => {
       const own = new MemoryVault();
-      await endorseKey(own, unprovenSigner, await signer.publicKeyPem());
+      await endorseKey(own, sharedToySigner, await signer.publicKeyPem());
       for (const [key, bytes] of own.objects) all.set(key, bytes);
       await signAgain(all, receipt(4), () => ({}), signer);
     });

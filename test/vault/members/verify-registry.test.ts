@@ -9,7 +9,7 @@ import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Objects, parseStoredJson } from '../../support/forge.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 
 /** `bank-a` has receipts and lets us read, `bank-c` was only registered. */
 async function filled() {
@@ -29,7 +29,7 @@ beforeAll(async () => {
 const prove = async (vault: MemoryVault): Promise<VerifyReport> =>
   verifyVault({
     vault,
-    publicKeys: [await unprovenSigner.publicKeyPem()],
+    publicKeys: [await sharedToySigner.publicKeyPem()],
     lookupProtocol: getProtocol,
     depth: 'structure',
   });

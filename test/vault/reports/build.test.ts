@@ -14,7 +14,7 @@ import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   CHAIN,
-  createGoodDay,
+  createCompliantDay,
   createReportFixture,
   findRow,
   HOUR,
@@ -47,7 +47,7 @@ async function expire({ vault, keys, registry }: ReportFixture, count: number): 
 
 describe('a report as a whole', () => {
   test('a fault-free day’s compliance report meets all requirements, and names manifests by digest', async () => {
-    const fixture = await createGoodDay();
+    const fixture = await createCompliantDay();
     const report = Report.parse(await fixture.report({ policy: WITH_CHAIN }));
     expect(report.result).toBe('met');
     expect(Object.values(listResults(report))).toEqual(Array(6).fill('met'));
@@ -63,12 +63,12 @@ describe('a report as a whole', () => {
     ['no key', () => [], 'unknown'],
     ['another key', () => [generateKeys().publicKey], 'not-met'],
   ])('with %s, the compliance report shows no requirement as met', async (_, getKeys, result) => {
-    const report = await (await createGoodDay()).report({ policy: WITH_CHAIN, publicKeys: getKeys() });
+    const report = await (await createCompliantDay()).report({ policy: WITH_CHAIN, publicKeys: getKeys() });
     expect([report.result, listMetRows(report)]).toEqual([result, []]);
   });
 
   test('a compliance report shows unmet requirements if any one file in the vault is truncated', async () => {
-    const fixture = await createGoodDay();
+    const fixture = await createCompliantDay();
     const { objects } = fixture.vault;
     const kinds = [
       /^sets.*manifests.*1\.json/,
@@ -103,7 +103,7 @@ describe('a report as a whole', () => {
   });
 
   test('no compliance report is written if the vault is unreachable or belongs to another network', async () => {
-    const fixture = await createGoodDay();
+    const fixture = await createCompliantDay();
     await expect(fixture.report({ vault: createUnreachableVault() })).rejects.toThrow(VaultUnavailable);
     const policy = { ...POLICY, network: 'other' as never };
     await expect(fixture.report({ policy })).rejects.toMatchObject({ name: 'ForeignVault' });
@@ -177,7 +177,7 @@ describe('the RPO', () => {
   });
 
   test('without a config, the RPO result is unknown', async () => {
-    const row = findRow(await (await createGoodDay()).report({ policy: undefined }), 'rpo');
+    const row = findRow(await (await createCompliantDay()).report({ policy: undefined }), 'rpo');
     expect(row).toMatchObject({ result: 'unknown', text: expect.stringMatching(/would have lost 4 h/) });
   });
 
@@ -254,14 +254,14 @@ describe('encryption and the second copy', () => {
     ['toy-1', /at-4\/1\/app\.bin/, /toy-1\/2: in the second vault/],
     ['consortium', /\.rlp/, /consortium\/1: in the second vault/],
   ])('the compliance report flags %s if the off-site vault lacks %s', async (node, missing, detail) => {
-    const fixture = await createGoodDay();
+    const fixture = await createCompliantDay();
     for (const key of fixture.second.objects.keys()) if (missing.test(key)) fixture.second.objects.delete(key);
     const row = findRow(await fixture.report({ policy: WITH_CHAIN }), 'second-copy', node);
     expect([row?.result, row?.details[0]]).toEqual(['not-met', expect.stringMatching(detail)]);
   });
 
   test('the compliance report shows a fresh backup’s off-site copy as pending, and skips expired ones', async () => {
-    const fixture = await createGoodDay();
+    const fixture = await createCompliantDay();
     await fixture.backUp([23]);
     await expire(fixture, 2);
     const row = findRow(await fixture.report(), 'second-copy');
@@ -274,7 +274,7 @@ describe('encryption and the second copy', () => {
     ['not configured', { second: undefined, policy: { ...POLICY, hasSecondVault: false } }, 'not-met'],
     ['not known', { second: undefined, policy: undefined }, 'unknown'],
   ])('an off-site vault that is %s fails the compliance report’s off-site requirement', async (_, changes, result) => {
-    expect(listResults(await (await createGoodDay()).report(changes))['second-copy']).toBe(result);
+    expect(listResults(await (await createCompliantDay()).report(changes))['second-copy']).toBe(result);
   });
 });
 

@@ -13,14 +13,14 @@ import {
 } from '../../../src/vault/verify/report-files.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
-import { createGoodDay, type ReportFixture, WITH_CHAIN } from '../../support/reports/fixture.ts';
+import { createCompliantDay, type ReportFixture, WITH_CHAIN } from '../../support/reports/fixture.ts';
 import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 let fixture: ReportFixture;
 let report: Report;
 let files: Record<keyof ReportFiles, Uint8Array>;
 beforeAll(async () => {
-  fixture = await createGoodDay();
+  fixture = await createCompliantDay();
   report = await fixture.report();
   files = (await sealReport(report, fixture.keys.signer)).files as typeof files;
 });
@@ -53,7 +53,7 @@ test('a compliance report’s signature cannot be reused for other vault files, 
 });
 
 test('verifying a vault also verifies its compliance reports', async () => {
-  const { vault, keys } = await createGoodDay();
+  const { vault, keys } = await createCompliantDay();
   const verify = async () =>
     (
       await verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'structure' })
@@ -68,7 +68,7 @@ test('verifying a vault also verifies its compliance reports', async () => {
 });
 
 test('a scheduled compliance report reads only the files that its IAM role allows', async () => {
-  const { vault, second, keys, registry, setHour } = await createGoodDay();
+  const { vault, second, keys, registry, setHour } = await createCompliantDay();
   const forbidden: string[] = [];
   const watch = (watched: MemoryVault, patterns: readonly string[]) => {
     const allowed = new RegExp(`^(${patterns.join('|').replaceAll('.', '\\.').replaceAll('*', '.*')})$`);
@@ -103,7 +103,7 @@ test('a scheduled compliance report reads only the files that its IAM role allow
 
 test('the compliance report escapes HTML and truncates very long text', async () => {
   const hostile = `</style></title><script>alert(1)</script>"><img src=x>\u202e${'😀'.repeat(100_000)}`;
-  const day = await createGoodDay();
+  const day = await createCompliantDay();
   await day.testRestore(23, {
     outcome: 'failed',
     steps: [{ name: 'x', text: hostile, outcome: 'failed', milliseconds: 1 }],

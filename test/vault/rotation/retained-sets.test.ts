@@ -3,13 +3,13 @@ import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts
 import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
+import { backUpWithNotes } from '../../support/rotation/backup-with-notes.ts';
 
 test('the KMS key check finds the retained backups that still depend on each key', async () => {
   const vault = new MemoryVault();
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
-  for (const [n, each] of notes.entries()) await sealSetWithNotes(vault, 'toy-1', `slot-${n}`, each);
-  await sealSetWithNotes(vault, 'toy-2', 'slot', { kmsKeys: 'new' });
+  for (const [n, each] of notes.entries()) await backUpWithNotes(vault, 'toy-1', `slot-${n}`, each);
+  await backUpWithNotes(vault, 'toy-2', 'slot', { kmsKeys: 'new' });
   await vault.putOnce(getTombstoneKey('toy-1', 1), Buffer.from('{}'));
   let now = new Date('2026-11-01T00:00:00Z');
   const keptSets = createCachedRetainedSetsReader(vault, { now: () => now });
@@ -21,7 +21,7 @@ test('the KMS key check finds the retained backups that still depend on each key
   };
   expect(await read()).toEqual({ all, byKey });
 
-  await sealSetWithNotes(vault, 'toy-2', 'later', {});
+  await backUpWithNotes(vault, 'toy-2', 'later', {});
   expect((await read()).all).toEqual(all);
   // A manifest that was read once is not read again.
   vault.objects.delete(getManifestKey('toy-1', 3));

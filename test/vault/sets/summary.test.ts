@@ -20,7 +20,7 @@ import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { isVaultKey } from '../../../src/vault/uncited.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
-import { listTimesUpTo, runRetention, sealBackups } from '../../support/growth/long-lives.ts';
+import { listTimesUpTo, runRetention, writeToyBackups } from '../../support/growth/long-histories.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();
@@ -38,7 +38,7 @@ async function buildVault(count: number): Promise<CountingVault> {
   const vault = new CountingVault();
   const times = listTimesUpTo(NOW, count, 4);
   const getLedgerEnd = (time: Date) => times.indexOf(time) + (times.indexOf(time) < 9 ? 1000 : 0);
-  await sealBackups({ vault, keys, node }, times, { getLedgerEnd });
+  await writeToyBackups({ vault, keys, node }, times, { getLedgerEnd });
   await acceptOpenRollbacks({ vault, clock: { now: () => NOW } }, node, 'a test');
   await retain(vault);
   return vault;
@@ -111,7 +111,7 @@ describe('the retention cache is ignored', () => {
   test('the retention cache is invalidated if the newest backup was replaced', async () => {
     const vault = small.copy();
     await vault.remove(getManifestKey(node, 40));
-    await sealBackups({ vault, keys, node }, [addHours(4)]);
+    await writeToyBackups({ vault, keys, node }, [addHours(4)]);
     expect(await readRetentionSummary(vault, node)).toBeUndefined();
   });
 
@@ -126,7 +126,7 @@ describe('the retention cache is ignored', () => {
 describe('after retention has written its cache', () => {
   test('retention sees backups that were made after its cache was written', async () => {
     const vault = small.copy();
-    await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
+    await writeToyBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
     expect((await retain(vault, addHours(8))).expired).toEqual(['node-1/38', 'node-1/39']);
     expect(await Array.fromAsync(readKeptSetsNewestFirst(vault, node), ({ id }) => id)).toEqual([
       'node-1/42',
@@ -142,7 +142,7 @@ describe('after retention has written its cache', () => {
     const slot = toSlot(addHours(-1001));
     await claimSlotLease({ vault, clock, isHolderGone: () => false }, SETS, 'test', { node, slot });
     vault.overwrite(`sets/${node}/runs/${slot}/1/app.bin`, Buffer.from('half a dump'));
-    await sealBackups({ vault, keys, node }, [addHours(180)]);
+    await writeToyBackups({ vault, keys, node }, [addHours(180)]);
     expect(await retain(vault, addHours(180))).toMatchObject({ expired: [], swept: 1 });
     expect(await requireSummary(vault)).toMatchObject({ seq: 401, holds: { n: 1, active: [1] } });
     expect((await retain(vault, addHours(299))).expired).toEqual([]);
@@ -155,7 +155,7 @@ describe('after retention has written its cache', () => {
     ['a deletion record has no manifest', (vault) => vault.overwrite(getTombstoneKey(node, 50), Buffer.from('{}'))],
   ])('retention refuses to run if %s', async (_, spoil) => {
     const vault = small.copy();
-    await sealBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
+    await writeToyBackups({ vault, keys, node }, [addHours(4), addHours(8)]);
     await spoil(vault);
     await expect(retain(vault, addHours(8))).rejects.toThrow(RetentionRefused);
   });
@@ -166,7 +166,7 @@ describe('after retention has written its cache', () => {
   ])('refreshing the retention cache fails if an expired backup’s manifest is %s', async (_, spoil) => {
     const vault = small.copy();
     await spoil(vault);
-    await sealBackups({ vault, keys, node }, [addHours(180)]);
+    await writeToyBackups({ vault, keys, node }, [addHours(180)]);
     await expect(retain(vault, addHours(180))).rejects.toThrow(RetentionRefused);
   });
 

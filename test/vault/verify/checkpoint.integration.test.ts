@@ -17,7 +17,7 @@ import { TimedVault } from '../../fakes/timed-vault.ts';
 import { createMemoryCheckpoints } from '../../support/checkpoints.ts';
 import { forgeDocument, type Objects } from '../../support/forge.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
-import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const BOUNDS = { fewest: 1, alwaysProved: 2 };
@@ -29,7 +29,7 @@ let checkpoints: ReturnType<typeof createMemoryCheckpoints>;
 
 /** Five runs with deliveries and proofs, a checkpoint, and two more. */
 beforeAll(async () => {
-  publicKey = await unprovenSigner.publicKeyPem();
+  publicKey = await sharedToySigner.publicKeyPem();
   const fixture = createDeliveryFixture();
   const run = async (...texts: string[]) => {
     await fixture.history.seal(...texts.map((text) => Buffer.from(text)));
@@ -108,12 +108,15 @@ describe('verifying from a checkpoint', () => {
   const saying =
     <T extends object>(key: string, change: (value: T) => object) =>
     (objects: Objects) =>
-      forgeDocument<T>(objects, unprovenSigner, key, change);
+      forgeDocument<T>(objects, sharedToySigner, key, change);
   const receipt = (change: (value: DeliveryReceipt) => object) => saying(getDeliveryReceiptKey('bank-a', 7), change);
   const proof = (change: (value: ReadBack) => object) => saying(getReadBackKey('bank-a', 7), change);
 
   test.each([
-    ['a manifest with an earlier scheduled time', saying(getChainManifestKey('consortium', 7), () => ({ slot: 'slot-1' }))],
+    [
+      'a manifest with an earlier scheduled time',
+      saying(getChainManifestKey('consortium', 7), () => ({ slot: 'slot-1' })),
+    ],
     [
       'a manifest that removes an unknown record',
       saying<ChainManifest>(getChainManifestKey('consortium', 7), ({ agreement }) => ({ orphaned: [agreement] })),

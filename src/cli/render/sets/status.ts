@@ -140,5 +140,7 @@ const HOLDER_STATES = { active: 'may send', paused: 'is paused', unknown: 'canno
 function formatKeyHolders(holders: readonly Holder[]): string {
   const text = holders.map(({ at, state }) => `${at} ${HOLDER_STATES[state]}`).join(', ');
   const areSeveralActive = holders.filter(({ state }) => state === 'active').length > 1;
-  return areSeveralActive ? `BOTH CAN SPEND THE SAME ASSETS: ${text}; run \`ledgerhold doctor\` before you pause one` : text;
+  return areSeveralActive
+    ? `BOTH CAN SPEND THE SAME ASSETS: ${text}; run \`ledgerhold doctor\` before you pause one`
+    : text;
 }

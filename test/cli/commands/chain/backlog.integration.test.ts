@@ -1,8 +1,8 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { systemRetryTiming } from '../../../../src/protocols/retry.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { buildQbftSeal, buildToyChain, type ToyChain } from '../../../support/chain/writer.ts';
 import '../../../support/no-pauses.ts';
 
 /** Raft, blocks 0 to 17. */

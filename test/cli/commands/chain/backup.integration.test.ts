@@ -6,10 +6,10 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../../../fakes/multichain/network.ts';
 import { buildSealedChain, createMembers } from '../../../support/chain/sealed-chain.ts';
+import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../../support/chain/writer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
-import { password, startOwner } from '../../../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../../../support/multichain.ts';
 import '../../../support/no-pauses.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
@@ -230,7 +230,7 @@ describe('the chain of a consortium', () => {
     expect(verified.json()).toMatchObject({ code: 'PROVEN_DEEP', chains: [{ orphaned: 1 }] });
 
     // Beside sets, only the newest run is read. Its blocks do not say who the signers are.
-    await using master = await startOwner(makeNetwork(1));
+    await using master = await startNodeWithAllKeys(makeNetwork(1));
     const config = join(cwd, 'ledgerhold.yaml');
     await writeFile(join(cwd, 'password'), password);
     const wallet = `{ name: master, protocol: multichain, blockchain: chain-1, rpc: "${master.origin}", auth: { password: { file: ./password } } }`;

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
+import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../../support/chain/writer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 

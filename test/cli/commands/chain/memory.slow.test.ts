@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../../support/chain/toy-chain.ts';
 import { PROGRAM } from '../../../support/cli/fixture.ts';
 import { measurePeakMemory } from '../../../support/memory.ts';
 

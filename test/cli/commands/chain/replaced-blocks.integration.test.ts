@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';
-import { installToyClient } from '../../../support/chain/toy-client.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 import {
   buildIbftSeal,
   buildQbftSeal,
   buildToyChain,
   type ToyBlock,
   type ToyChain,
-} from '../../../support/chain/writer.ts';
+} from '../../../support/chain/toy-chain.ts';
+import { installToyClient } from '../../../support/chain/toy-client.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 import '../../../support/no-pauses.ts';
 
 let network: NetworkCli;

@@ -2,8 +2,8 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { openNetworkCli } from '../../../support/chain/network-cli.ts';
+import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../../support/chain/writer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 

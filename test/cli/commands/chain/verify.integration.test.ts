@@ -6,7 +6,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { buildSealedChain, createMembers, type Member } from '../../../support/chain/sealed-chain.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
-import { buildQbftSeal, buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/writer.ts';
+import { buildQbftSeal, buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/toy-chain.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-chain-'));

@@ -10,7 +10,7 @@ import { type Loopback, serve } from '../../../support/loopback.ts';
 import { createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../../support/members/api-fixture.ts';
 import { serveMemberApi } from '../../../support/members/api-server.ts';
 import { deliverOrThrow } from '../../../support/members/deliver-or-throw.ts';
-import { ToyHistory, unprovenSigner } from '../../../support/members/toy-deliveries.ts';
+import { sharedToySigner, ToyHistory } from '../../../support/members/toy-deliveries.ts';
 
 const credentials = { accessKeyId: 'of-bank-a', secretAccessKey: randomUUID(), sessionToken: randomUUID() };
 const BUCKET = ['--bucket', 'bank-a-ledgers', '--region', 'eu-west-1'];
@@ -79,7 +79,7 @@ test('a consortium member’s self-service commands work without a config file',
   const history = new ToyHistory(api.vault);
   await history.seal(Buffer.from('first'));
   expect(await member('resume')).toMatchObject({ exit: 0, code: 'ACTIVE', next: null });
-  const ports = { ...getOperatorRegistry(api), signer: unprovenSigner, signal: AbortSignal.any([]) };
+  const ports = { ...getOperatorRegistry(api), signer: sharedToySigner, signal: AbortSignal.any([]) };
   const members = (await readMembers(api.vault)).members.map(({ value }) => value);
   await deliverOrThrow({ ...ports, openDestination: () => new MemberStore('bank-a') }, members);
   api.later(1);

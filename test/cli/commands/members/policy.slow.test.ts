@@ -356,7 +356,11 @@ describe('ledgerhold members policy', () => {
     ['a key in another account', ['--member', 'bank-a', '--kms', KEY.replace(MEMBER, OTHERS)], OTHERS],
     ['a key in another Region', ['--member', 'bank-a', '--kms', KEY.replace(REGION, 'eu-west-1')], 'eu-west-1'],
     ['a bucket of another account', ['--member', 'bank-a', '--bucket', BUCKET.replace(MEMBER, OTHERS)], OTHERS],
-    ['a key in another account than the named bucket', [...BANK_C, ...NAMED, '--kms', KEY.replace(MEMBER, OTHERS)], OTHERS],
+    [
+      'a key in another account than the named bucket',
+      [...BANK_C, ...NAMED, '--kms', KEY.replace(MEMBER, OTHERS)],
+      OTHERS,
+    ],
     ['a KMS alias', [...BANK_C, '--kms', 'alias/mine'], '--kms'],
     ['an invalid bucket name', [...BANK_C, '--bucket', 'Bank_C'], '--bucket'],
     ['an Object Lock of zero days', [...BANK_C, '--object-lock-days', '0'], '--object-lock-days'],

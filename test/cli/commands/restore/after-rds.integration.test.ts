@@ -1,7 +1,7 @@
 import { copyFile, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
+import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
 
 const BANK = '  - { name: bank, protocol: canton, components: { participant: { rds: ledger } } }\n';
 const SYNC = '  - { name: sync, protocol: canton, components: { sequencer: { rds: events } } }\n';
@@ -17,7 +17,7 @@ async function restore(network: DeployedNetwork, file: string, ...choice: readon
 }
 
 async function startBank(fields = {}): Promise<DeployedNetwork> {
-  const network = await deployNetwork(BANK);
+  const network = await deployToFakeRds(BANK);
   network.shiftClock(-3_600_000);
   network.rds.addInstance('ledger', fields);
   await network.backUp('bank');
@@ -170,7 +170,7 @@ describe('during a restore of several nodes', () => {
 
   /** The participant's set is older than the sequencer's, which is lost. */
   async function planLoss(): Promise<DeployedNetwork> {
-    const network = await deployNetwork(BANK + SYNC + OTHER);
+    const network = await deployToFakeRds(BANK + SYNC + OTHER);
     for (const id of ['ledger', 'events', 'reports']) network.rds.addInstance(id);
     await network.backUp('bank');
     await network.backUp('sync');

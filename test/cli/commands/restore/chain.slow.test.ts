@@ -212,7 +212,10 @@ describe('restore apply of a chain', () => {
   });
 
   test.each([
-    ['a wrong head hash', { TOY_HEAD: JSON.stringify({ number: '0x9', hash: `0x${'ab'.repeat(32)}`, stateRoot: '0x' }) }],
+    [
+      'a wrong head hash',
+      { TOY_HEAD: JSON.stringify({ number: '0x9', hash: `0x${'ab'.repeat(32)}`, stateRoot: '0x' }) },
+    ],
     ['a wrong head number', { TOY_HEAD: JSON.stringify({ number: '0x8', hash: '0x', stateRoot: '0x' }) }],
     ['no state', { TOY_STATELESS: '1' }],
   ])('a chain restore fails if the client ends with %s', async (_what, env) => {

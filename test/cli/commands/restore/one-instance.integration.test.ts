@@ -23,7 +23,7 @@ import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';
 import { DRILL_SUBNET } from '../../../support/drills/fixture.ts';
-import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
+import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
 import { SECOND_LOCATION } from '../../../support/restore/lost-region.ts';
 
 /** The participant is listed first, and the app is captured first. */
@@ -34,7 +34,7 @@ const validator = (source: string): string => `  - name: validator
 `;
 
 async function startValidator(source = 'rds'): Promise<DeployedNetwork> {
-  const network = await deployNetwork(validator(source));
+  const network = await deployToFakeRds(validator(source));
   network.shiftClock(-3_600_000);
   (source === 'rds' ? network.rds.addInstance : network.rds.addCluster)('ledger');
   expect(await network.backUp('validator')).toMatchObject({ verdict: 'proven' });

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { REPLICATES, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
@@ -14,7 +14,7 @@ describeWithPostgres('a network in RDS is restored to points in time', () => {
   let standby: StandbyServer | undefined;
 
   beforeAll(async () => {
-    toy = await startToySynchronizer(REPLICATES);
+    toy = await startToySynchronizer(REPLICATION_SETTINGS);
     toy.start();
     await toy.oneEvent();
     await toy.stop();

@@ -11,7 +11,7 @@ import { requireToolFolder } from '../../../../src/io/postgres/tool-folder.ts';
 import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
 import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
-import { hasBackrest } from '../../../support/postgres/archived.ts';
+import { hasBackrest } from '../../../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';

@@ -4,9 +4,9 @@ import { KmsUnavailable } from '../../../../src/core/kms.ts';
 import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
 import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
 import { loadPinnedAndEndorsedKeys } from '../../../../src/vault/trust.ts';
+import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../../support/chain/writer.ts';
 
 /** Every law of a history: from genesis, no gap, no overlap, linked, and each file holds exactly those blocks. */
 async function expectSound({ vault, node, records }: HistoryFixture): Promise<void> {

@@ -6,8 +6,8 @@ import { dumpDatabaseContents } from '../../../fakes/lightning/contents.ts';
 import { GuardedNode } from '../../../fakes/lightning/guarded-node.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
-import { createSeededRandom } from '../../../support/numbers.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
+import { createSeededRandom } from '../../../support/seeded-random.ts';
 
 const isGone = (pid: number) => async (): Promise<true | undefined> => {
   try {

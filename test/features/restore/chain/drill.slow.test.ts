@@ -16,7 +16,7 @@ import {
   type GethNode,
   runGeth,
   sendTransactions,
-  startDev,
+  startDevGeth,
   startGeth,
   waitForBlock,
 } from '../../../support/chain/geth.ts';
@@ -64,7 +64,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
   beforeAll(async () => {
     folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
-    const node = await startDev(binary, datadir());
+    const node = await startDevGeth(binary, datadir());
     await sendTransactions(node, 70);
     const settings = { vault, keys, node: 'consortium', slot: 'one', compression: 'none', blocksPerFile: 25 } as const;
     const { sealChain } = await backUpChain([node], settings);

@@ -8,10 +8,10 @@ import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/hi
 import { UnknownFormat } from '../../../../src/vault/documents.ts';
 import { getChainManifestKey } from '../../../../src/vault/layout.ts';
 import { CountingVault } from '../../../fakes/counting-vault.ts';
+import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { createHistoryRunner, CHAIN_NODE as node } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { buildToyChain } from '../../../support/chain/writer.ts';
-import { listTimesUpTo, NETWORK, writeChainRuns } from '../../../support/growth/long-lives.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '../../../support/growth/long-histories.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();

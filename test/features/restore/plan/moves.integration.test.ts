@@ -11,7 +11,7 @@ import { requireNamedOrOnlyNode } from '../../../../src/features/shared/config.t
 import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { loadTestContext } from '../../../support/context.ts';
-import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
+import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
 import { buildToyRun, createToySteps } from '../../../support/sets/toy-sets.ts';
 
 const BANK = { node: NodeName.parse('bank'), component: ComponentName.parse('participant') };
@@ -45,7 +45,7 @@ test.each([
     `an address that is a secret: ${SECRET}:lost-AbCdEf`,
   ],
 ])('after a dump is restored to %s, Fargate refuses to back up the replaced database', async (_, url, captured) => {
-  await using network = await deployNetwork(inFargate(url));
+  await using network = await deployToFakeRds(inFargate(url));
   const { vault, keys, now } = network;
   const components = [{ component: BANK.component, role: 'participant' }];
   const steps = createToySteps(
@@ -82,7 +82,7 @@ test.each([
 });
 
 test('after a failover, backups of the old primary are refused until failback', async () => {
-  await using network = await deployNetwork(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
+  await using network = await deployToFakeRds(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
   const { ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {
     const address = (host: string) => `postgres://${host}.internal:5432/ledger`;

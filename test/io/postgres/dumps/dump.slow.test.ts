@@ -14,7 +14,7 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { openDecodedArtifactStream, storeArtifact } from '../../../../src/vault/artifact.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { readLinkedFile } from '../../../support/sentinels.ts';
+import { readLinkedFile } from '../../../support/secret-finder.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const KEY = 'sets/a/dump';
@@ -113,7 +113,10 @@ describeWithPostgres('dumping a database', () => {
 
   describe.each([
     ['over TCP', () => ({ url: asReader() })],
-    ['through a wrapper command', () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` })],
+    [
+      'through a wrapper command',
+      () => ({ url: asReader(), via: `env "PATH=${server.tools}:/usr/bin:/bin" WHO='it is me'` }),
+    ],
   ])('%s', (_, source) => {
     test('a dump matches the ledger offsets recorded for it, despite concurrent writes', async () => {
       const vault = newVault();

@@ -68,7 +68,11 @@ describe('importing a plain SQL dump', () => {
     ['a psql meta-command', dump(`${TABLE}\\! true\n`), 'does not write there: \\! …'],
     ['a change of database', dump(`${TABLE}\\connect other\n${ROWS}`), 'does not write there: \\connect …'],
     ['a meta-command inside a statement', dump(`${TABLE}SELECT 1 \\g out\n;\n`), 'does not write there: SELECT …'],
-    ['a meta-command after an escaped quote', dump(`${TABLE}SELECT E'\\'' \\g out ';\n`), 'does not write there: SELECT …'],
+    [
+      'a meta-command after an escaped quote',
+      dump(`${TABLE}SELECT E'\\'' \\g out ';\n`),
+      'does not write there: SELECT …',
+    ],
     ['a statement among rows', dump(`${TABLE}${ROWS}TRUNCATE public.t;\n`), 'does not write there: TRUNCATE …'],
     ['a statement before the first entry', dump(TABLE, "CREATE ROLE x PASSWORD 'y';\n"), ': CREATE ROLE …'],
     ['two databases', dump(TABLE) + dump(TABLE), 'several databases'],

@@ -10,14 +10,14 @@ import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/bloc
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import { toBlockJson, toOmmerJson } from '../../../fakes/chain/block-json.ts';
 import { indexBlocks } from '../../../fakes/chain/blocks.ts';
-import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/recordings.ts';
 import {
   buildIbft2Seal,
   buildIbftSeal,
   buildQbftSeal,
   buildToyChain,
   type ToyBlock,
-} from '../../../support/chain/writer.ts';
+} from '../../../support/chain/toy-chain.ts';
 
 let rebuild: RebuildBlock;
 beforeAll(async () => {

@@ -10,7 +10,7 @@ import {
 import { createListRootHasher, type ListRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
 import { readItemOffsets } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
-import { computeReferenceListRoot } from '../../../support/chain/writer.ts';
+import { computeReferenceListRoot } from '../../../support/chain/toy-chain.ts';
 
 let keccak: Keccak;
 let rootOf: ListRoot;

@@ -9,7 +9,7 @@ import { LedgerholdError } from '../../../../src/core/errors.ts';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
-import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../../support/chain/toy-chain.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-damaged-'));
 afterAll(() => rmSync(folder, { recursive: true }));

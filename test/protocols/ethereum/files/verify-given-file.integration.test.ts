@@ -11,7 +11,7 @@ import { OtherForm } from '../../../../src/protocols/ethereum/files/other-format
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import type { ChainFileReport } from '../../../../src/protocols/ethereum/report.ts';
 import { type TarEntry, writeTar } from '../../../support/chain/tar.ts';
-import { buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/toy-chain.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-given-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -79,7 +79,11 @@ describe('an archive with a record that era1 and ere do not have', () => {
       () => withRecord(archive('d226371d').bytes, heads(archive('d226371d').bytes).at(-1) ?? 0, 0x0b),
       'a record of type 0x0b00',
     ],
-    ['no known records at all', () => Buffer.concat([version, Buffer.alloc(4000, 0x5c)]), 'type 0x5c5c with 0x5c5c in its'],
+    [
+      'no known records at all',
+      () => Buffer.concat([version, Buffer.alloc(4000, 0x5c)]),
+      'type 0x5c5c with 0x5c5c in its',
+    ],
     ['headers in another format', () => ofOtherHeaders(archive('.era1').bytes), 'a record of type 0x0301'],
   ])('an era archive with unknown records is reported as an unsupported format (%s)', async (_where, make, text) => {
     const verified = verify('a.era1', make());

@@ -8,7 +8,7 @@ import type { BlockFault } from '../../../fakes/chain/block-faults.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import type { CallFault, EthereumNodeOptions } from '../../../fakes/chain/ethereum-node.ts';
 import { type ObservedNode, SECRET_PATH, startObservedNode } from '../../../support/chain/nodes.ts';
-import { buildToyChain, type ToyChain } from '../../../support/chain/writer.ts';
+import { buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
 import { captureRejection, dumpError } from '../../../support/errors.ts';
 
 const COUNT = 300;

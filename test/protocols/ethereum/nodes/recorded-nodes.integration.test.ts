@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
-import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/fixtures.ts';
 import { startObservedNode } from '../../../support/chain/nodes.ts';
+import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/recordings.ts';
 
 function blocksOf(file: string): Uint8Array[] {
   const blocks: Uint8Array[] = [];

@@ -4,7 +4,7 @@ import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/kecca
 import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { findGenesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
 
 const keccak = await createKeccak256();
 

@@ -3,7 +3,7 @@ import {
   createPrivateTransactionScanner,
   detectTesseraLinkSetting,
 } from '../../../../src/protocols/ethereum/restore/private-state.ts';
-import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../../support/chain/toy-chain.ts';
 
 const HASH = new Uint8Array(64).fill(7);
 const precompile = (last: number) => Uint8Array.from({ length: 20 }, (_, n) => (n === 19 ? last : 0));

@@ -8,7 +8,7 @@ import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
 import { convertLegacyIstanbulGenesisForImport } from '../../../../src/protocols/ethereum/restore/genesis.ts';
 import { buildManualRestoreSteps, groupImportBatches } from '../../../../src/protocols/ethereum/restore/restore.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));
 
@@ -127,7 +127,10 @@ describe('the genesis to import with', () => {
   test.each([
     ['QBFT', { config: { ...config, qbft: { epochlength: 50 } } }],
     ['Clique', { config: { chainId: 1, clique: { period: 1 } } }],
-    ['a chain that already has a block period', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
+    [
+      'a chain that already has a block period',
+      { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } },
+    ],
     ['an unknown format', ['nothing']],
   ])('a chain import does not convert the genesis of %s', (_name, genesis) => {
     expect(convertLegacyIstanbulGenesisForImport(genesis)).toEqual({ genesis, changed: false });

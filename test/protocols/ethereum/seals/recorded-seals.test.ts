@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
 import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
 
 const json = <T extends object>(name: string): T =>

@@ -8,7 +8,7 @@ import { loadNativeKeyRecovery, type RecoverKey } from '../../../../src/protocol
 import { createSignerRecovery } from '../../../../src/protocols/ethereum/seals/signer.ts';
 import { loadWasmKeyRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
 import { feedVerifierAndCountBytes } from '../../../../src/protocols/ethereum/verify-file.ts';
-import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
 
 /** Only machines with both can compare them. */
 const native = loadNativeKeyRecovery();

@@ -236,15 +236,18 @@ describe('splice data-snapshot', () => {
     ['gone', 'SnapshotsEnded', '0.6.2'],
     ['gone', 'SnapshotsEnded', '0.10.1'],
     ['gone', 'SnapshotNotServed', '0.6.1'],
-  ] as const)('data-snapshot does not retry the response "%s", and fails with %s on Splice %s', async (refusal, name, version) => {
-    await using validator = await startSpliceValidator({ version, refuses: [refusal] });
-    const { result, pauses } = await outcome(validator);
-    expect(result).toMatchObject({ name });
-    expect(pauses).toEqual([]);
-    expect(validator.asked).toHaveLength(1);
-    const [, body] = REFUSALS[refusal];
-    expect(dumpError(result)).not.toContain(typeof body === 'string' ? body : body.error);
-  });
+  ] as const)(
+    'data-snapshot does not retry the response "%s", and fails with %s on Splice %s',
+    async (refusal, name, version) => {
+      await using validator = await startSpliceValidator({ version, refuses: [refusal] });
+      const { result, pauses } = await outcome(validator);
+      expect(result).toMatchObject({ name });
+      expect(pauses).toEqual([]);
+      expect(validator.asked).toHaveLength(1);
+      const [, body] = REFUSALS[refusal];
+      expect(dumpError(result)).not.toContain(typeof body === 'string' ? body : body.error);
+    },
+  );
 
   test('data-snapshot gives up on a validator that stays busy', async () => {
     await using validator = await startSpliceValidator({ refuses: Array.from({ length: 9 }, () => 'busy' as const) });

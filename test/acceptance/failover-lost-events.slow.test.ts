@@ -9,7 +9,7 @@ import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
@@ -24,7 +24,7 @@ describeWithPostgres('a sequencer’s standby has taken over without the last ev
   let env: Record<string, string | undefined>;
 
   beforeAll(async () => {
-    network = await startToySynchronizer(REPLICATES);
+    network = await startToySynchronizer(REPLICATION_SETTINGS);
     standby = await startStandby(network.server('sequencer'), 'sequencer_b');
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-undone-'));
     await writeFile(join(folder, 'public-key.pem'), await generateSigningKeyFile(join(folder, 'signing-key.pem')));

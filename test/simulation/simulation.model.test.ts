@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { BugName } from '../support/lives/bugs.ts';
-import { formatFailure, type Simulator, startSimulator } from '../support/lives/run.ts';
 import { listSeeds } from '../support/seeds.ts';
+import type { BugName } from '../support/simulation/bugs.ts';
+import { formatFailure, type Simulator, startSimulator } from '../support/simulation/run.ts';
 
 /** The gate runs a fifth of the other models' seeds, but all of these. */
 const MIN_SCENARIOS = 2000;

@@ -5,7 +5,7 @@ import { type Member, type MemberAction, MemberId } from '../../../src/core/memb
 import type { Gauges } from '../../../src/core/ports.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
 import { createDeliveryFixture } from './delivery-fixture.ts';
-import { unprovenSigner } from './toy-deliveries.ts';
+import { sharedToySigner } from './toy-deliveries.ts';
 
 /** Runs the delivery Lambdas' steps over in-memory stores: `look` lists the members behind, `turn` delivers to one. */
 export function createDeployedDelivery() {
@@ -41,7 +41,7 @@ export function createDeployedDelivery() {
       { member: MemberId.parse(member) },
       {
         ...ports,
-        signer: unprovenSigner,
+        signer: sharedToySigner,
         timeBudgetMs: milliseconds,
         openDestination: ({ member: id }) => fixture.storeOf(id),
       },

@@ -3,11 +3,11 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { getSignatureKey } from '../../../src/vault/layout.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { DeliveryModel } from './delivery-model.ts';
-import { unprovenSigner } from './toy-deliveries.ts';
+import { sharedToySigner } from './toy-deliveries.ts';
 
 /** Verifies the delivery receipts with the public key, and returns the findings. */
 export async function checkReceiptsVerify({ vault }: DeliveryModel): Promise<string[]> {
-  const publicKeys = [await unprovenSigner.publicKeyPem()];
+  const publicKeys = [await sharedToySigner.publicKeyPem()];
   const { members } = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'structure' });
   if (members.length === 0) return ['there is nothing to prove'];
   return members.flatMap(({ findings }) => findings.map(({ code, text }) => `${code}: ${text}`));

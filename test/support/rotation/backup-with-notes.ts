@@ -4,7 +4,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 
 /** Takes a toy backup whose receipts have these notes. */
-export async function sealSetWithNotes(
+export async function backUpWithNotes(
   vault: Vault,
   node: string,
   slot: string,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { createDeployedDelivery } from '../../support/members/delivery-turns.ts';
+import { createDeployedDelivery } from '../../support/members/deployed-delivery.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 const AWAY = { name: 'MemberUnavailable', message: 'away', remedy: 'Wait.' };

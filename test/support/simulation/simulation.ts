@@ -1,6 +1,6 @@
 import type { ManagedVolumeSnapshot } from '../../../src/core/sets/volumes.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { createSeededRandom, type SeededRandom } from '../numbers.ts';
+import { createSeededRandom, type SeededRandom } from '../seeded-random.ts';
 import { type Entry, Store } from './store.ts';
 
 export const MINUTE = 60_000;

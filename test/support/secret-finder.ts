@@ -39,7 +39,7 @@ function tryDecompress(bytes: Buffer): Buffer[] {
 }
 
 /** Reads all regular files below a folder. Skips pipes and sockets, which would block. */
-export async function readAll(folder: string): Promise<{ name: string; bytes: Buffer }[]> {
+export async function readAllFiles(folder: string): Promise<{ name: string; bytes: Buffer }[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
   return Promise.all(files.map(async (name) => ({ name, bytes: await readLinkedFile(name) })));

@@ -8,14 +8,14 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/
 import { createLeaseHolderId } from '../../../src/local/holder.ts';
 import { createCantonDatabases } from '../../support/checks/canton.ts';
 import { backUpChain, findVaultFile, haltMultiChain } from '../../support/checks/faults.ts';
-import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openSite, type Site } from '../../support/checks/site.ts';
+import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openFakeSite, type Site } from '../../support/checks/site.ts';
 import { serve, serveTcp } from '../../support/loopback.ts';
 import '../../support/no-pauses.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
 let site: Site;
 beforeEach(async () => {
-  site = await openSite();
+  site = await openFakeSite();
 });
 afterEach(() => site[Symbol.asyncDispose]());
 

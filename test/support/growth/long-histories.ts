@@ -14,7 +14,7 @@ import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
 import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease, endLeaseIfHeld } from '../../../src/vault/leases.ts';
 import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
-import type { ToyChain } from '../chain/writer.ts';
+import type { ToyChain } from '../chain/toy-chain.ts';
 import { buildReading, buildToyRun, createToySteps, type Keys } from '../sets/toy-sets.ts';
 
 export const NETWORK = NetworkName.parse('toy-net');
@@ -37,7 +37,11 @@ interface BackupOptions {
 }
 
 /** Backs up a Canton participant and its app at each time, with the real steps over toy captures. */
-export async function sealBackups({ vault, keys, node }: Life, times: readonly Date[], options: BackupOptions = {}) {
+export async function writeToyBackups(
+  { vault, keys, node }: Life,
+  times: readonly Date[],
+  options: BackupOptions = {},
+) {
   const { getLedgerEnd = (time) => time.getTime(), getSource = (component) => `toy://${component}` } = options;
   const components = ['app', 'participant'].map((role) => ({ component: ComponentName.parse(role), role }));
   for (const time of times) {

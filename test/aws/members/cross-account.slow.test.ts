@@ -23,14 +23,14 @@ import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
-import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import {
   type FourParties,
   MEMBERS,
   type MemberName,
   startFourParties,
   US,
-} from '../../support/members/four-parties.ts';
+} from '../../support/members/cross-account.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const binary = findVersitygw();

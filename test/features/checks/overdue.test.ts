@@ -12,12 +12,12 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { getScheduleKey } from '../../../src/vault/layout.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
-import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
-const atHour = (hours: number) => new Date(SEALED_AT.getTime() + hours * 3_600_000);
+const atHour = (hours: number) => new Date(BACKED_UP_AT.getTime() + hours * 3_600_000);
 
-/** Backs up the participant of `SET_NODE` as `serve` does. Times are hours after `SEALED_AT`. */
+/** Backs up the participant of `SET_NODE` as `serve` does. Times are hours after `BACKED_UP_AT`. */
 async function backUp(hour: number, { eventHours = [hour], runHours = 0 } = {}) {
   const { config } = await folder.load([SET_NODE]);
   const counters = eventHours.map((each, n) => ({
@@ -105,7 +105,7 @@ describe('overdue checks without a config', () => {
   test('a chain’s backup is overdue according to the schedule recorded in the vault', async () => {
     const ctx = await folder.load([CHAIN_NODE_CONFIG], { hours: 0 });
     const vault = folder.openVault();
-    const fixture = { vault, keys: folder.keys, network: ctx.config.network, now: () => SEALED_AT };
+    const fixture = { vault, keys: folder.keys, network: ctx.config.network, now: () => BACKED_UP_AT };
     await (await createHistoryRunner(fixture, 4)).run('first');
     expect(await assess(20 * 24, { hasConfig: false })).toMatchObject({ needsAttention: false });
     await tryRecordSchedules(ctx, ['consortium'], { vault, clock: ctx.clock, warn: () => {} });
@@ -144,7 +144,7 @@ describe('the scheduler', () => {
     await serveOnce(await folder.load([SET_NODE]));
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
     await openHeartbeat(await folder.load([SET_NODE])).write({ at: 'soon' } as never);
-    expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: SEALED_AT.toISOString() });
+    expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: BACKED_UP_AT.toISOString() });
   });
 });
 
