@@ -4,7 +4,7 @@ import { type Member, MemberId } from '../src/core/members/members.ts';
 import { NetworkName, toInstant } from '../src/core/names.ts';
 import type { Vault } from '../src/core/vault.ts';
 import { readMembers, updateMember } from '../src/vault/members/members.ts';
-import { readBackAndVerifyMemberFiles } from '../src/vault/members/read-back-member.ts';
+import { readBackMemberFiles } from '../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../test/fakes/member-store.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
@@ -79,7 +79,7 @@ async function registerDeliveredMembers(vault: Vault, clock: { now: () => Date }
   const ports = { ...registry, openDestination: getDestination, signer: sharedToySigner, signal: AbortSignal.any([]) };
   const all = (await readMembers(vault)).members.map(({ value }) => value);
   await deliverOrThrow(ports, all);
-  for (const member of all) await readBackAndVerifyMemberFiles(ports, member, { bytes: 1e9 });
+  for (const member of all) await readBackMemberFiles(ports, member, { bytes: 1e9 });
 }
 
 /** Groups keys by their first two path segments, so that a listing does not scan the whole vault. */

@@ -8,13 +8,13 @@ import type { RdsDeps } from '../src/aws/snapshots/source.ts';
 type CaptureTrackerDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
 
 /** Trackers with which `start-capture` confirms that earlier captures ended. Dumps need none: the vault has them. */
-export const createIdentitiesAndRdsTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
+export const createCaptureTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
   identities: createFinishedCaptureTracker(),
   rds: createRdsTracker(deps),
 });
 
 /** The capture operations that follow `start` (poll, finish, attest), for each kind of source. */
 export const createDeployedCaptureTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
-  ...createIdentitiesAndRdsTrackers(deps),
+  ...createCaptureTrackers(deps),
   dump: createDumpTracker({ ...deps, ecs: new ECSClient() }),
 });

@@ -4,7 +4,7 @@ import { getStackName } from '../src/core/deployed-names.ts';
 import type { GroupBackup } from './group-backup.ts';
 import { NetworkStack } from './network-stack.ts';
 import type { Settings } from './props.ts';
-import { createParts, type Part } from './stacks/parts.ts';
+import { createParts, type StackPart } from './stacks/parts.ts';
 
 type VaultStack = Stack & { readonly backup: GroupBackup };
 
@@ -12,7 +12,7 @@ type VaultStack = Stack & { readonly backup: GroupBackup };
 export function createBackupStacks(app: App, config: Config, document?: Settings): readonly [VaultStack, ...Stack[]] {
   const { network } = config;
   const stacks: Stack[] = [];
-  const place = ({ kind, id, title }: Part) => {
+  const place = ({ kind, id, title }: StackPart) => {
     const stack = new NetworkStack(app, config, getStackName(network, kind), `Ledgerhold: ${title} ${network}`);
     stacks.push(stack);
     return [stack, id] as const;

@@ -34,7 +34,7 @@ export interface StepLambdaProps<S extends AnyStep> {
 }
 
 /** When and how often to retry. */
-export interface RetryPolicy {
+export interface StepRetryPolicy {
   readonly interval: Duration;
   readonly backoffRate: number;
   readonly maxAttempts: number;
@@ -44,11 +44,11 @@ export interface RetryPolicy {
 }
 
 /** A retry policy for specific transient errors. */
-export interface Retry extends RetryPolicy {
+export interface StepRetry extends StepRetryPolicy {
   readonly on: readonly ErrorClass[];
 }
 
-export interface TaskProps<S extends AnyStep, Retries extends readonly Retry[]> {
+export interface TaskProps<S extends AnyStep, Retries extends readonly StepRetry[]> {
   readonly input: { readonly [Field in keyof InputOf<S>]-?: Ref<InputOf<S>[Field]> };
   /** The task's retry policies. The type accepts only errors that the step's contract declares. */
   readonly retries?: Retries & {
@@ -151,7 +151,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
   }
 
   /** A state that calls this step, and stores its output in the run's state under the step's name. */
-  task<const Retries extends readonly Retry[] = []>(id: string, props: TaskProps<S, Retries>): LambdaInvoke {
+  task<const Retries extends readonly StepRetry[] = []>(id: string, props: TaskProps<S, Retries>): LambdaInvoke {
     const { input, retries = [] } = props;
     const task = new LambdaInvoke(this, id, {
       lambdaFunction: this.lambda,

@@ -47,14 +47,14 @@ export function createVaultBucket(scope: Construct, { key, prefix, name }: Vault
     lifecycleRules: [{ ...DELETED_VERSION_RULE, abortIncompleteMultipartUploadAfter: Duration.days(7) }],
     serverAccessLogsBucket: createAccessLogBucket(scope) as IBucket,
   });
-  for (const statement of buildDenyOverwriteAndDeleteStatements(bucket, prefix)) bucket.addToResourcePolicy(statement);
+  for (const statement of buildWriteOncePolicy(bucket, prefix)) bucket.addToResourcePolicy(statement);
   return bucket;
 }
 
 /** Protects a vault in a bucket of the user's app. The rest of the bucket stays as it is. */
 export function protectOwnBucket(scope: Construct, bucket: IBucket, prefix: string): IBucket {
   const inVault = { arnForObjects: (pattern: string) => bucket.arnForObjects(`${prefix}${pattern}`) };
-  for (const statement of buildDenyOverwriteAndDeleteStatements(inVault, '')) {
+  for (const statement of buildWriteOncePolicy(inVault, '')) {
     // Several networks may share the bucket, and S3 refuses a policy that repeats a `Sid`.
     const { Sid: _, ...unnamed } = statement.toStatementJson();
     addToPolicyOrWarn(scope, 'ledgerhold:bucket-policy', bucket, PolicyStatement.fromJson(unnamed));
@@ -64,7 +64,7 @@ export function protectOwnBucket(scope: Construct, bucket: IBucket, prefix: stri
 
 type BucketArns = Pick<IBucket, 'arnForObjects'>;
 
-const buildDenyOverwriteAndDeleteStatements = (bucket: BucketArns, prefix: string): readonly PolicyStatement[] => [
+const buildWriteOncePolicy = (bucket: BucketArns, prefix: string): readonly PolicyStatement[] => [
   PolicyStatement.fromJson(buildWriteOnceStatement(bucket.arnForObjects('*'))),
   buildDenyRecordDeletion(bucket, prefix),
 ];
@@ -83,7 +83,7 @@ export function importRetainedBucket(
   { key, prefix, name, accessLogs }: RetainedBucketProps,
 ): IBucket {
   const bucket = Bucket.fromBucketAttributes(scope, 'Vault', { bucketName: name, encryptionKey: key });
-  attachHttpsOnlyBucketPolicy(bucket, buildDenyOverwriteAndDeleteStatements(bucket, prefix));
+  attachHttpsOnlyBucketPolicy(bucket, buildWriteOncePolicy(bucket, prefix));
   if (accessLogs === undefined) return bucket;
   const logs = Bucket.fromBucketName(scope, 'AccessLogs', accessLogs);
   const { account } = Stack.of(scope);

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { OLD_COMMANDS } from '../src/cli/commands.ts';
 import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
 import { getCommandPath, listVisibleCommands } from '../src/cli/help/help.ts';
-import { createProgram, loadAndDefineCommand } from '../src/cli/program.ts';
+import { createProgram, loadCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
 
@@ -11,7 +11,7 @@ const nullStream = { write: () => {} };
 export async function renderCliReference(): Promise<string> {
   const perform = () => Promise.reject(new Error('the reference runs nothing'));
   const cli = createProgram({ version: '', streams: { stdout: nullStream, stderr: nullStream }, json: false }, perform);
-  for (const command of cli.commands) await loadAndDefineCommand(command, perform);
+  for (const command of cli.commands) await loadCommand(command, perform);
   return [
     '# The command line',
     '',

@@ -2,7 +2,7 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { getLogPath, listNewestSnapshotAndLogs } from '../../src/features/lightning/log/files.ts';
+import { getLogPath, listLogFiles } from '../../src/features/lightning/log/files.ts';
 import { FAST_PRAGMAS, rebuildDatabase } from '../../src/features/lightning/log/rebuild.ts';
 import { encodeRecord, RECORD } from '../../src/features/lightning/log/record.ts';
 import type { Write } from '../../src/features/lightning/ports.ts';
@@ -31,7 +31,7 @@ export async function run(): Promise<BenchResult> {
       const to = join(folder, `${kind}-${round}`);
       return measureSeconds(() =>
         kind === 'ours'
-          ? rebuildDatabase({ folder: log, files: listNewestSnapshotAndLogs(log), to })
+          ? rebuildDatabase({ folder: log, files: listLogFiles(log), to })
           : replayWithBareSqlite(to, writes),
       );
     });

@@ -2,7 +2,7 @@ import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../src/cor
 import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { enlargeDiskThreadPool } from '../../src/io/disk-threads.ts';
-import { readDumpSummaryAndFacts } from '../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../src/io/postgres/dumps/reader.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
 import { openDecodedArtifactStream } from '../../src/vault/artifact.ts';
@@ -40,5 +40,5 @@ const megabytes = Math.round(process.resourceUsage().maxRSS / 1024);
 const [artifact] = artifacts;
 if (artifact === undefined || reading?.status !== 'known') throw new Error(`no positions: ${JSON.stringify(reading)}`);
 const dump = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity), { reuseBuffer: true });
-const { summary } = await readDumpSummaryAndFacts(artifact.content, dump);
+const { summary } = await summarizeDump(artifact.content, dump);
 console.log(JSON.stringify({ seconds, megabytes, bytes: summary.bytes }));

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseConnection } from '../../src/io/postgres/connection.ts';
-import { readDumpFileSummariesAndFacts } from '../../src/io/postgres/dumps/dump-file.ts';
+import { summarizeDumpFile } from '../../src/io/postgres/dumps/dump-file.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
@@ -38,7 +38,7 @@ export async function run(): Promise<BenchResult> {
     const pgRestore = (...options: string[]) => execFileSync(join(server.tools, 'pg_restore'), [...options, file]);
     const work = {
       ours: () =>
-        readDumpFileSummariesAndFacts(file, {
+        summarizeDumpFile(file, {
           ...canton.positions,
           environment: process.env,
           signal: AbortSignal.any([]),

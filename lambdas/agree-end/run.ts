@@ -1,13 +1,13 @@
 import { type ChainAgreement, type ChainRun, ConsensusStalled, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { systemRetryTiming } from '../../src/protocols/retry.ts';
-import { type FoundEnd, findAgreedEndAndOrphanedRecords } from '../../src/vault/chain/find-end.ts';
+import { type FoundEnd, findCanonicalEnd } from '../../src/vault/chain/find-end.ts';
 import { readAgreement } from '../../src/vault/chain/history.ts';
 import { putObservationsIfAny } from '../../src/vault/chain/observations.ts';
 import { requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { putDocumentIfAbsent } from '../../src/vault/documents.ts';
 import { getAgreementKey } from '../../src/vault/layout.ts';
-import { assertAndRenewLease } from '../../src/vault/leases.ts';
+import { confirmLease } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
 
@@ -16,14 +16,14 @@ export async function run(
   ports: ChainPorts,
 ): Promise<OutputOf<typeof agreeEnd>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   // A retried call reuses the end block that the first call agreed on.
   const existing = await readAgreement(ports.vault, attempt);
   if (existing !== undefined) return toAgreeEndOutput(existing.value);
   const { network, node, slot } = run;
   const { observed, ...found } = await findEndPatiently(run, ports);
   const agreement: ChainAgreement = { format: 'ledgerhold/chain-agreement/1', network, node, slot, fence, ...found };
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   // Store the observations first: a retried call returns as soon as it finds the agreement.
   await putObservationsIfAny(ports.vault, { network, node, slot, fence }, observed);
   // If a concurrent call of this attempt stored its agreement first, that agreement wins.
@@ -40,7 +40,7 @@ async function findEndPatiently({ node, reason }: ChainRun, ports: ChainPorts): 
   const source = await ports.openChain(node);
   for (let attempt = 0; ; attempt += 1) {
     try {
-      return await findAgreedEndAndOrphanedRecords(vault, node, source, signal);
+      return await findCanonicalEnd(vault, node, source, signal);
     } catch (error) {
       const seconds = RESTART_PAUSES[attempt];
       if (!(error instanceof ConsensusStalled) || reason !== 'schedule' || seconds === undefined) throw error;

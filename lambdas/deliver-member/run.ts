@@ -5,7 +5,7 @@ import { checkMemberOrMarkDegraded } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, deliverToMembers } from '../../src/vault/members/deliver.ts';
 import { isDamageError } from '../../src/vault/members/deliverables.ts';
 import { readMember, wasChangedByOthers } from '../../src/vault/members/members.ts';
-import { readBackAndVerifyMemberFiles } from '../../src/vault/members/read-back-member.ts';
+import { readBackMemberFiles } from '../../src/vault/members/read-back-member.ts';
 import { readChainHeads, readMemberSummary } from '../../src/vault/members/status.ts';
 import type { deliverMember } from './contract.ts';
 
@@ -26,9 +26,7 @@ export async function run(
 ): Promise<OutputOf<typeof deliverMember>> {
   const found = (await readMember(ports.vault, id))?.value;
   if (found === undefined || !ports.serves(found)) return { outcome: 'off', more: false, objects: 0 };
-  const member = isDestinationCheckDue(found, ports.clock.now())
-    ? await checkDestinationOrDegradeMember(ports, found)
-    : found;
+  const member = isDestinationCheckDue(found, ports.clock.now()) ? await checkMemberDestination(ports, found) : found;
   if (typeof member === 'string') return { outcome: member, more: member === 'off', objects: 0 };
   const until = new Date(ports.clock.now().getTime() + ports.timeBudgetMs);
   const work = { ...ports, signal: AbortSignal.any([]) };
@@ -90,7 +88,7 @@ async function readBackIfAllowed(
 ): Promise<boolean> {
   const now = (await readMember(ports.vault, member.member))?.value;
   if (now === undefined) return false;
-  const { outcome, objects, bytes, fault } = await readBackAndVerifyMemberFiles(ports, now, {
+  const { outcome, objects, bytes, fault } = await readBackMemberFiles(ports, now, {
     bytes: MAX_READ_BACK_BYTES,
     until: deadline,
   });
@@ -104,7 +102,7 @@ async function readBackIfAllowed(
  * Returns the updated member, or `failed` if its storage is unreachable (recorded in the registry and retried in an
  * hour), or `off` if the member has left or registered again (the next call reads the new entry).
  */
-async function checkDestinationOrDegradeMember(
+async function checkMemberDestination(
   ports: DeliverMemberPorts,
   registeredMember: Member,
 ): Promise<Member | 'failed' | 'off'> {

@@ -12,7 +12,7 @@ import type { Vault } from '../../src/core/vault.ts';
 import { readNewestDrillIfTrusted } from '../../src/vault/sets/drills.ts';
 import { placeRetentionHold } from '../../src/vault/sets/holds.ts';
 import { readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { DrillRequest, type drillBegin } from './contract.ts';
 
 export interface DrillBeginPorts {
@@ -82,11 +82,7 @@ async function findNewestSetIfDrillWanted(
     reason = `its newest backup, ${node}/${value.seq}, has no RDS snapshot`;
     if (!decrypts && !value.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))) break;
     if (by === 'person') return value;
-    const last = await readNewestDrillIfTrusted(
-      vault,
-      node,
-      await loadPinnedAndEndorsedKeys(vault, [await publicKeyPem()]),
-    );
+    const last = await readNewestDrillIfTrusted(vault, node, await resolveTrustedKeys(vault, [await publicKeyPem()]));
     return isDrillDue(last, everyDays, clock.now()) ? value : undefined;
   }
   if (by === 'person') throw new NothingToDrill(node, reason);

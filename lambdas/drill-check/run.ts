@@ -13,7 +13,7 @@ import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
 import { verifySetWithoutReadingArtifacts } from '../../src/vault/sets/status.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { type DrillStepResult } from '../drill-results.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillCheck } from './contract.ts';
@@ -75,7 +75,7 @@ async function loadDrilledSet(
 ): Promise<DrilledSet> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
-  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]);
+  const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
   const proof = { network, trust, lookupProtocol };
   return { ...(await verifySetWithoutReadingArtifacts(vault, node, seq, proof)), manifest };

@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/core/ports.ts';
-import { type DrillRecord, findFirstWorstOrLastStep } from '../../src/core/sets/drill.ts';
+import { type DrillRecord, findDecidingStep } from '../../src/core/sets/drill.ts';
 import { type DrillStepResult, toStepResultOrRethrow } from '../drill-results.ts';
 
 export type RecordedStep = DrillRecord['steps'][number];
@@ -25,7 +25,7 @@ export function createStepRecorder(clock: Clock): StepRecorder {
 
 /** Returns the step that determines the drill's outcome. Throws if there are no steps. */
 export function requireDecidingStep(steps: readonly RecordedStep[]): RecordedStep {
-  const step = findFirstWorstOrLastStep(steps);
+  const step = findDecidingStep(steps);
   if (step === undefined) throw new TypeError('a restore test has at least one step');
   return step;
 }

@@ -23,7 +23,7 @@ import { openChainFile } from '../../src/vault/chain/file.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
-import { assertAndRenewLease } from '../../src/vault/leases.ts';
+import { confirmLease } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { exportRange } from './contract.ts';
 
@@ -44,12 +44,12 @@ export async function run(
   ports: ExportPorts,
 ): Promise<OutputOf<typeof exportRange>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
   const source = await ports.openChain(run.node);
   const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
   const found = await reuseOrExportChainFile(expected, agreement, source, ports);
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   await writeChainRecord(found, agreement, source, ports);
   const { file, adopted } = found;
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };

@@ -3,7 +3,7 @@ import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/rec
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getReceiptKey } from '../../src/vault/layout.ts';
-import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { confirmLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { finishCapture } from './contract.ts';
 
 export interface FinishCapturePorts extends LeasePorts {
@@ -23,7 +23,7 @@ export async function run(
       'Verify the vault, then run again.',
     );
   }
-  await assertAndRenewLease(ports, ticket);
+  await confirmLease(ports, ticket);
   const format = 'ledgerhold/receipt-end/1';
   const receipt = EndReceipt.parse({ format, network, node, slot, fence, component, start: start.sha256, ...captured });
   const key = getReceiptKey(ticket, component, 'end');

@@ -70,9 +70,7 @@ export async function run(
   emitMemberAlarmGauges(ports, counts);
   for (const metrics of measureLaggingMembers(measured, now)) emitMemberGauges(ports, metrics);
   const served = statuses.filter(({ member }) => serves(member));
-  const candidates = served
-    .filter((status) => needsDeliveryCheckOrReadBack(status, now))
-    .map(({ member }) => member.member);
+  const candidates = served.filter((status) => hasWorkDue(status, now)).map(({ member }) => member.member);
   const ended = await listMembersThatFinish(
     candidates.filter((id) => busy.has(id)),
     ports,
@@ -87,7 +85,7 @@ export async function run(
 /** A backfill holds a Lambda for hours, and a new account may run only 10. Backups and the watchdog need the rest. */
 const countDeliverySlots = (limit: number): number => Math.max(1, Math.floor(limit / 3), limit - 100);
 
-function needsDeliveryCheckOrReadBack({ member, chains, readBack }: MemberSummary, now: Date): boolean {
+function hasWorkDue({ member, chains, readBack }: MemberSummary, now: Date): boolean {
   const needsReadBack = allowsReadBack(member) && isReadBackDue(readBack ?? undefined, now);
   // Retry a degraded member even if it is missing nothing. Otherwise it would stay degraded until the next seal.
   const hasWork = member.state === 'degraded' || chains.some(({ manifests }) => manifests > 0) || needsReadBack;
@@ -120,7 +118,7 @@ async function listStillPendingMembers(
     .flatMap((found) => found?.value ?? [])
     .filter(serves);
   const { statuses } = await readMemberSummaries(vault, members, () => {});
-  return statuses.filter((status) => needsDeliveryCheckOrReadBack(status, now)).map(({ member }) => member.member);
+  return statuses.filter((status) => hasWorkDue(status, now)).map(({ member }) => member.member);
 }
 
 function emitMemberAlarmGauges({ gauges, network }: ListMembersPorts, counts: Readonly<Record<string, number>>): void {

@@ -16,7 +16,7 @@ import {
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
 import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/partitions.ts';
-import { listConfiguredAndStoredChains } from '../../src/vault/manifests.ts';
+import { listKnownChains } from '../../src/vault/manifests.ts';
 import {
   assertChangeRateLimit,
   type RegistryPorts,
@@ -196,7 +196,7 @@ function validateCallerOwnsDestination(
 }
 
 async function assertChainsExist(chainNames: readonly string[], { vault, chains }: ApiPorts): Promise<void> {
-  const known = await listConfiguredAndStoredChains(vault, Object.keys(chains));
+  const known = await listKnownChains(vault, Object.keys(chains));
   const unknown = chainNames.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new ApiRefused('NoSuchChain', `the network has no chain ${unknown}`, 'GET the member: `behind` names them.');

@@ -11,7 +11,7 @@ type NodeRoute = Extract<RouteId, 'getBackup' | 'putBackup' | 'patchBackup' | 'g
 
 /** The routes for a chain's backup settings and its history. */
 export const nodeHandlers: { readonly [Id in NodeRoute]: RouteHandler<Id> } = {
-  getBackup: ({ id }, ports) => readBackupSettingsAndProgress(id, ports),
+  getBackup: ({ id }, ports) => readBackupState(id, ports),
   putBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
   patchBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
   getNodeHistory: async ({ id, query: { after } }, ports) =>
@@ -39,10 +39,10 @@ async function updateBackupSettings(
   ports: ApiPorts,
 ) {
   await updateChainSettings({ ...ports, by }, id, requireConfiguredChainSettings(id, ports), change);
-  return readBackupSettingsAndProgress(id, ports);
+  return readBackupState(id, ports);
 }
 
-async function readBackupSettingsAndProgress(node: string, ports: ApiPorts) {
+async function readBackupState(node: string, ports: ApiPorts) {
   const { vault, clock } = ports;
   const initial = requireConfiguredChainSettings(node, ports);
   const stored = (await readNewestStoredSettings(vault, node))?.value;

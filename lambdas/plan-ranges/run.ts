@@ -1,7 +1,7 @@
 import { type BlockRange, splitBlockRange } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { confirmLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { planRanges } from './contract.ts';
 
 export interface PlanRangesPorts extends LeasePorts {
@@ -13,7 +13,7 @@ export async function run(
   ports: PlanRangesPorts,
 ): Promise<OutputOf<typeof planRanges>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
   const found: BlockRange[] = (await listUnsealedRecordsContinuingBase(ports.vault, agreement)).map(
     ({ value: { start, end } }) => ({

@@ -1,6 +1,6 @@
 import type { Captures } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { confirmLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { pollCapture } from './contract.ts';
 
 /**
@@ -19,7 +19,7 @@ export async function run(
   { ticket, handle }: InputOf<typeof pollCapture>,
   ports: PollCapturePorts,
 ): Promise<OutputOf<typeof pollCapture>> {
-  await assertAndRenewLease(ports, ticket);
+  await confirmLease(ports, ticket);
   const inside = ticket.pollSeconds === 0;
   const { ended, lookAgainSeconds, warning } = await ports.captures.poll(handle, inside ? WAIT_INSIDE_SECONDS : 0);
   const { node, slot, component } = ticket;

@@ -4,7 +4,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
 import { readBackNode } from '../../src/vault/read-back/read-back.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { ReadBackSettings, readBack } from './contract.ts';
 
 export interface ReadBackStepPorts extends Omit<ReadBackSettings, 'second'> {
@@ -28,7 +28,7 @@ export async function run(
   const { vault, clock, signer } = ports;
   const began = clock.now().getTime();
   const signal = AbortSignal.timeout(END_MS);
-  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem(), ...earlierKeys]);
+  const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem(), ...earlierKeys]);
   // `copy-vault` replaces what is missing in the second vault.
   const passPorts = { ...ports, trust, signal, second: second && { vault: second, isReadOnly: true } };
   const nodes = [];

@@ -5,7 +5,7 @@ import { recordResults } from '../../src/vault/evidence.ts';
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
 import { toRetentionResults } from '../../src/vault/sets/retention-results.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 
 export interface RetainNodePorts extends ExpirePorts {
@@ -35,7 +35,7 @@ export async function run(
     maxGapHours: (protocol) => lookupProtocol(protocol).restore.maxAgeDays * 24,
   });
   const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   await recordResults({ vault, network, trust, signer, clock, by: 'retention' }, node, toRetentionResults(plan));
   const damaged = plan.damaged.map(({ set }) => set.stored.id);
   return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };

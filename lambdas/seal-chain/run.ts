@@ -10,7 +10,7 @@ import { HISTORY } from '../../src/vault/chain/history.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
-import { assertAndRenewLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/leases.ts';
+import { confirmLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/leases.ts';
 import { findSlotManifest } from '../../src/vault/manifest-log.ts';
 import type { SigningPorts } from '../../src/vault/trust.ts';
 import type { ChainPorts } from '../chain-ports.ts';
@@ -27,7 +27,7 @@ export async function run(
   const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
   const sealed = await findSlotManifest(ports.vault, HISTORY, run, since);
   if (sealed !== undefined) return toSealChainOutput(sealed);
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   const agreement = await requireAgreement(ports.vault, attempt);
   const records = await listUnsealedRecordsContinuingBase(ports.vault, agreement.value);
   await assertNoReorg(agreement.value, records, ports);

@@ -2,7 +2,7 @@ import { formatSetId } from '../../src/core/names.ts';
 import type { Signer } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { assertAndRenewLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '../../src/vault/leases.ts';
+import { confirmLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '../../src/vault/leases.ts';
 import { findSlotManifest, SETS } from '../../src/vault/manifest-log.ts';
 import type { StoredManifest } from '../../src/vault/manifests.ts';
 import { sealManifest as seal } from '../../src/vault/sets/seal.ts';
@@ -21,7 +21,7 @@ export async function run(
   const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
   const sealed = await findSlotManifest(ports.vault, SETS, run, since);
   if (sealed !== undefined) return toSealManifestOutput(sealed);
-  await assertAndRenewLease(ports, attempt);
+  await confirmLease(ports, attempt);
   const manifest = await seal(run, fence, since, ports.lookupProtocol(run.protocol), ports);
   await endLeaseIfHeld(ports, attempt, 'sealed');
   return toSealManifestOutput(manifest);

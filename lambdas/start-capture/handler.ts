@@ -7,7 +7,7 @@ import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { getProtocolOrdering } from '../../src/protocols/orderings.ts';
-import { createIdentitiesAndRdsTrackers } from '../capture-trackers.ts';
+import { createCaptureTrackers } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { readBundledSettings } from './bundled-settings.ts';
@@ -36,7 +36,7 @@ export const handler = serve(startCapture, run, (env) => {
     ...ports,
     lookupProtocol: getProtocolOrdering,
     captures: createCaptureDispatcher({
-      trackers: createIdentitiesAndRdsTrackers(deps),
+      trackers: createCaptureTrackers(deps),
       findSource: (node, component) =>
         createCaptureSourceByKind(sources[node]?.[component], { ...deps, place: placements[node] }),
     }),

@@ -8,7 +8,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
 import { getAttemptPrefix, getReceiptKey } from '../../src/vault/layout.ts';
-import { assertAndRenewLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { confirmLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { buildBackupGuardFromRestoreLog } from '../../src/vault/sets/backup-guard.ts';
 import type { startCapture } from './contract.ts';
 
@@ -21,7 +21,7 @@ export async function run(
   { ticket, components }: InputOf<typeof startCapture>,
   ports: StartCapturePorts,
 ): Promise<OutputOf<typeof startCapture>> {
-  await assertAndRenewLease(ports, ticket);
+  await confirmLease(ports, ticket);
   const predecessors = await requireFinishedPredecessors(ticket, components, ports);
   const order = { ...ticket, predecessors, prefix: getAttemptPrefix(ticket.node, ticket.slot, ticket.fence) };
   const { network, node, slot, fence, component } = ticket;
@@ -46,14 +46,14 @@ export async function run(
       source: ports.captures.source(order),
     }),
   );
-  return { handle: await ports.captures.start(await selectSharedOrOwnCaptureOrder(order, ticket, components, ports)) };
+  return { handle: await ports.captures.start(await selectCaptureOrder(order, ticket, components, ports)) };
 }
 
 /**
  * Returns the capture order of the first component on the same RDS instance, whose snapshot includes this database.
  * Returns the component's own order if there is no such component, or if that snapshot is taken too early.
  */
-async function selectSharedOrOwnCaptureOrder(
+async function selectCaptureOrder(
   order: CaptureOrder,
   ticket: Ticket,
   components: Run['components'],

@@ -1,5 +1,5 @@
 import { getMaxLossSeconds } from '../../src/core/alarms/alarms.ts';
-import { type ChainSettings, getIntervalSeconds } from '../../src/core/chain/settings.ts';
+import { type ChainSettings, getChainIntervalSeconds } from '../../src/core/chain/settings.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import { MAX_COPY_LAG_SECONDS } from '../../src/core/snapshots/copies.ts';
 import type { CopyStore } from '../../src/core/snapshots/copy-retention.ts';
@@ -63,6 +63,7 @@ async function hasFreshRun(node: string, configured: ChainSettings, { vault, clo
   if (!settings.enabled) return true;
   const newest = await vault.stat(HISTORY.getKey(node, await findHeadSeq(vault, HISTORY, node)));
   return (
-    newest !== undefined && getSecondsLate(newest.modifiedAt, getIntervalSeconds(settings), clock) <= FILE_LAG_SECONDS
+    newest !== undefined &&
+    getSecondsLate(newest.modifiedAt, getChainIntervalSeconds(settings), clock) <= FILE_LAG_SECONDS
   );
 }

@@ -19,7 +19,7 @@ import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { watchdog } from './contract.ts';
 import { emitBackupAge, emitDrillOutcome, emitFindingCounts, emitRunTimes } from './node-gauges.ts';
 import type { WatchdogPorts } from './ports.ts';
@@ -43,7 +43,7 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
     ...ports,
     network,
     now: clock.now(),
-    readTrust: async () => loadPinnedAndEndorsedKeys(vault, [await ports.publicKeyPem()]),
+    readTrust: async () => resolveTrustedKeys(vault, [await ports.publicKeyPem()]),
     verifySnapshots: async (manifest) => [
       ...(manifest.components.some(({ artifacts }) => artifacts.some(isSnapshotReferenceKey))
         ? findMissingRdsSnapshots(manifest, (await getInventory()).available)

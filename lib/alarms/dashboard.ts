@@ -57,8 +57,8 @@ export class LedgerDashboard extends Construct {
     const rows: readonly IWidget[][] = [
       [createRpoGraph(props)],
       createAlarmWidgets(props.alarms),
-      [createBackupAndDrillAgeTable(props), createRunningAndMissedRunsGraph(props)],
-      [createExecutionOutcomesGraph(props), createQuotaAndEndangeredKeysGraph(props)],
+      [createAgeTable(props), createRunsGraph(props)],
+      [createExecutionOutcomesGraph(props), createLimitsGraph(props)],
       [createConsensusStallGraph(props), ...(props.members ? [createMemberStatusGraph(props)] : [])],
       ...(props.members ? [[createMemberLagGraph(props)]] : []),
       [createFailureLogWidget(props.logGroups)],
@@ -99,7 +99,7 @@ function createAlarmWidgets(alarms: readonly IAlarm[]): IWidget[] {
   });
 }
 
-const createBackupAndDrillAgeTable = ({ network }: LedgerDashboardProps): IWidget =>
+const createAgeTable = ({ network }: LedgerDashboardProps): IWidget =>
   new TableWidget({
     title: 'How many seconds ago was it proven? Components without a proven set are missing here',
     width: 12,
@@ -107,7 +107,7 @@ const createBackupAndDrillAgeTable = ({ network }: LedgerDashboardProps): IWidge
     metrics: [buildMetricSearch('RpoAge', network, ''), buildMetricSearch('DrillAge', network, 'drill')],
   });
 
-const createRunningAndMissedRunsGraph = ({ network }: LedgerDashboardProps): IWidget =>
+const createRunsGraph = ({ network }: LedgerDashboardProps): IWidget =>
   new GraphWidget({
     title: 'What runs? Seconds since a running run was due, and since a missing run was due',
     width: 12,
@@ -133,7 +133,7 @@ function createExecutionOutcomesGraph({ workflows }: LedgerDashboardProps): IWid
   return new GraphWidget({ title: 'Runs by result', width: 12, height: 6, left: metrics, stacked: true });
 }
 
-function createQuotaAndEndangeredKeysGraph({ network }: LedgerDashboardProps): IWidget {
+function createLimitsGraph({ network }: LedgerDashboardProps): IWidget {
   const quota = getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold;
   return new GraphWidget({
     title: 'What runs out? Snapshot quota in percent; keys and nodes in danger',

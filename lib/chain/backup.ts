@@ -10,7 +10,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, addStackOutput, applyAwsTarget } from '../aws-target.ts';
-import { buildStateMachineArn } from '../machine-arn.ts';
+import { getStackMachineArn } from '../machine-arn.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';
@@ -47,7 +47,7 @@ export class ChainBackup extends Construct {
     super(scope, id);
     const { network, chain, storage, watch, group, members = false, timeZone = 'UTC' } = props;
     markPartAdded(storage, `chain-${chain.node}`);
-    const deliveries = members ? buildStateMachineArn(this, getDeliveryDispatchMachineName(network)) : undefined;
+    const deliveries = members ? getStackMachineArn(this, getDeliveryDispatchMachineName(network)) : undefined;
     const { node, protocol, everySeconds, enabled, vpc, genesis } = chain;
     const initial = ChainSettings.parse({ enabled, timesADay: DAY_SECONDS / everySeconds });
     const access = buildChainAccess(node, chain.chain, vpc);

@@ -67,7 +67,7 @@ function allowKmsKeyUseViaRds(role: Role): void {
 }
 
 /** Allows describing drill copies and setting their password. */
-export function allowModifyingAndDescribingCopies(role: Role, network: string): void {
+export function allowPreparingCopies(role: Role, network: string): void {
   addRolePermission(role, {
     because:
       'It gives a copy a new password, because the production secret must not be used. Only copies have this tag.',

@@ -8,12 +8,12 @@ import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
 import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { addRolePermission } from '../grants.ts';
-import { buildStateMachineArn } from '../machine-arn.ts';
+import { getStackMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
-import { allowDeletingCopies, allowModifyingAndDescribingCopies, allowRestoringSnapshots } from './permissions.ts';
+import { allowDeletingCopies, allowPreparingCopies, allowRestoringSnapshots } from './permissions.ts';
 
 export interface DrillStepsProps {
   readonly storage: Storage;
@@ -50,7 +50,7 @@ export class DrillSteps extends Construct {
 
 class DrillBegin extends StepLambda<typeof drillBegin> {
   constructor(scope: Construct, { storage, everyDays, decrypts }: DrillStepsProps) {
-    const machine = buildStateMachineArn(scope, getDrillMachineName(storage.network));
+    const machine = getStackMachineArn(scope, getDrillMachineName(storage.network));
     super(scope, 'DrillBegin', {
       step: drillBegin,
       timeout: Duration.minutes(1),
@@ -167,7 +167,7 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
       grant: (role) => {
         storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*', 'evidence/*'] });
         storage.grantSigning(role, 'It signs the drill’s record, and checks the set with the public key from KMS.');
-        allowModifyingAndDescribingCopies(role, storage.network);
+        allowPreparingCopies(role, storage.network);
         addRolePermission(role, {
           because: 'It calls the Lambda in the isolated network, which reads the restored databases.',
           actions: ['lambda:InvokeFunction'],

@@ -20,7 +20,7 @@ import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { addRolePermission } from '../grants.ts';
-import { buildStateMachineArn } from '../machine-arn.ts';
+import { getStackMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -57,7 +57,7 @@ export class MemberApi extends Construct {
     super(scope, id);
     markPartAdded(storage, 'member-api');
     applyAwsTarget(this, aws);
-    const deliveries = buildStateMachineArn(this, getDeliveryDispatchMachineName(storage.network));
+    const deliveries = getStackMachineArn(this, getDeliveryDispatchMachineName(storage.network));
     this.step = new StepLambda(this, 'Answer', {
       step: memberApi,
       // API Gateway waits at most this long.

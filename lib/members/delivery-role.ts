@@ -8,7 +8,7 @@ import { addRolePermission } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 
 /** The ARN is fixed, because members' policies name the role before it exists. */
-export function buildDeliveryRoleArn(scope: Construct, { network, namedRegion }: Storage): string {
+export function getStackDeliveryRoleArn(scope: Construct, { network, namedRegion }: Storage): string {
   const { partition, account } = Stack.of(scope);
   return `arn:${partition}:iam::${account}:role/${getDeliveryRoleName(network, namedRegion)}`;
 }

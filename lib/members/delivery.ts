@@ -8,11 +8,11 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { buildStateMachineArn } from '../machine-arn.ts';
+import { getStackMachineArn } from '../machine-arn.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { DeliverMember } from './deliver-member.ts';
-import { buildDeliveryRoleArn, createDeliveryRole } from './delivery-role.ts';
+import { createDeliveryRole, getStackDeliveryRoleArn } from './delivery-role.ts';
 import { DeliveryWorkflow } from './delivery-workflow.ts';
 import { ListMembers } from './list-members.ts';
 import { MemberWorkflow } from './member-workflow.ts';
@@ -46,10 +46,10 @@ export class Delivery extends Construct {
     const { network } = storage;
     applyAwsTarget(this, aws);
     const off = [...none];
-    const memberMachine = buildStateMachineArn(this, getMemberDeliveryMachineName(network));
+    const memberMachine = getStackMachineArn(this, getMemberDeliveryMachineName(network));
     this.listMembers = new ListMembers(this, storage, memberMachine, { off });
     this.startDeliveries = new StartDeliveries(this, memberMachine);
-    const roleArn = buildDeliveryRoleArn(this, storage);
+    const roleArn = getStackDeliveryRoleArn(this, storage);
     this.deliverMember = new DeliverMember(this, {
       storage,
       deliveryRoleArn: roleArn,

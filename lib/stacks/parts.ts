@@ -14,7 +14,7 @@ import { toRemark } from '../remarks.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 
 /** A construct that can be added and removed alone, if it has a stack of its own. */
-export interface Part {
+export interface StackPart {
   readonly kind: Parameters<typeof getStackName>[1];
   /** Its id in a stack of its own. */
   readonly id: string;
@@ -25,7 +25,7 @@ export interface Part {
 }
 
 export interface PartsOptions extends Pick<GroupBackupProps, 'own' | 'document'> {
-  readonly place: (part: Part) => readonly [scope: Construct, id: string];
+  readonly place: (part: StackPart) => readonly [scope: Construct, id: string];
   /** Puts tokens back into props that were computed from their stand-ins. */
   readonly restoreTokens?: <T>(props: T) => T;
 }
@@ -51,7 +51,7 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
     new ChainBackup(...place(part), { ...props, ...shared });
   }
   const add = <Props extends object>(
-    kind: Extract<Part['kind'], string>,
+    kind: Extract<StackPart['kind'], string>,
     title: string,
     Class: new (scope: Construct, id: string, props: Props & typeof shared) => Construct,
     props: Props | undefined,

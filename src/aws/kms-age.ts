@@ -2,7 +2,7 @@ import type { KMSClient } from '@aws-sdk/client-kms';
 import { Stanza } from 'age-encryption';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { createAgeEncryption, decryptWithCustomIdentity, encryptToRecipients } from '../io/age.ts';
-import { splitStreamIntoHeadAndRest } from '../io/chunks.ts';
+import { splitOffHead } from '../io/chunks.ts';
 import { createEnvelopeDecryption, createKmsEncryption, type UnwrapKey } from './kms-envelope.ts';
 
 /** The age stanza whose body is the file key in a KMS envelope (`spec/formats/kms-envelope-v1.md`). */
@@ -44,7 +44,7 @@ export function createDeployedDecryption(unwrap: UnwrapKey): ByteFilter {
       isAge = start.toString('latin1', 0, AGE_MAGIC.length) === AGE_MAGIC;
       return start.length < AGE_MAGIC.length ? undefined : 0;
     };
-    const { rest: file } = await splitStreamIntoHeadAndRest(source, peek, AGE_MAGIC.length);
+    const { rest: file } = await splitOffHead(source, peek, AGE_MAGIC.length);
     yield* isAge ? decryptWithCustomIdentity(file, { unwrapFileKey }) : openEnvelope(file);
   };
 }

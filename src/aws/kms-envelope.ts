@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
-import { splitStreamIntoHeadAndRest } from '../io/chunks.ts';
+import { splitOffHead } from '../io/chunks.ts';
 import {
   CHUNK_BYTES,
   decryptStream,
@@ -111,7 +111,7 @@ async function* decryptEnvelope(
   unwrap: UnwrapKey,
   expectedContext: KmsEncryptionContext,
 ): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitStreamIntoHeadAndRest(source, findHeaderLength, MAX_HEADER_BYTES);
+  const { head, rest } = await splitOffHead(source, findHeaderLength, MAX_HEADER_BYTES);
   let dataKey: Uint8Array | undefined;
   try {
     if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');

@@ -86,7 +86,7 @@ export async function findRetainedResources(
   clients: RetainedClients,
   { network, signing, backups }: KnownKeys,
 ): Promise<RetainedResources> {
-  const bucket = await fetchBucketKeyAndLogTarget(createS3BucketContext(clients.bucket));
+  const bucket = await fetchBucketSettings(createS3BucketContext(clients.bucket));
   if (bucket?.key === undefined) {
     throw new RetainedUnusable(
       `${clients.bucket.bucket} is not encrypted with a key of its own, so no stack of ours has made it`,
@@ -121,7 +121,7 @@ export async function findRetainedSecondVault(
   alias: string,
 ): Promise<RetainedSecondVault | undefined> {
   if ((await findKeyUnusableReason(clients.kms, alias)) === undefined) return undefined;
-  const { key, accessLogs } = (await fetchBucketKeyAndLogTarget(createS3BucketContext(clients.bucket))) ?? {};
+  const { key, accessLogs } = (await fetchBucketSettings(createS3BucketContext(clients.bucket))) ?? {};
   if (key === undefined) return undefined;
   await assertKeysUsable(clients.kms, [key]);
   return { key, ...(accessLogs !== undefined && { accessLogs }) };
@@ -148,7 +148,7 @@ export const tryFetchCallerAccount = (region: string): Promise<string | undefine
     );
 
 /** The key of a bucket, and where its access is logged. Undefined if there is no such bucket. */
-async function fetchBucketKeyAndLogTarget(bucket: S3Bucket) {
+async function fetchBucketSettings(bucket: S3Bucket) {
   const { client, at } = bucket;
   const request = Promise.all([
     client.send(new GetBucketEncryptionCommand(at)),

@@ -46,7 +46,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
     .hook('preSubcommand', async (program, subcommand) => {
       // A completion script needs the options of all commands.
       const needed = subcommand.name() === 'completion' ? program.commands : [subcommand];
-      for (const command of needed) await loadAndDefineCommand(command, runHandler);
+      for (const command of needed) await loadCommand(command, runHandler);
     });
   configureHelp(cli, streams);
   for (const [heading, commands] of Object.entries(COMMAND_GROUPS))
@@ -56,7 +56,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
 }
 
 /** Loads a command's module, and lets it add its arguments, options and action. */
-export async function loadAndDefineCommand(command: Command, runHandler: HandlerRunner): Promise<void> {
+export async function loadCommand(command: Command, runHandler: HandlerRunner): Promise<void> {
   const subcommand = COMMANDS.find(({ name }) => name === command.name());
   if (subcommand !== undefined)
     (await withoutV8NewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(runHandler));

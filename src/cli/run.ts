@@ -83,7 +83,7 @@ const rewriteHelpCommand = ([first, ...rest]: readonly string[]): string[] =>
 function reportFailure(error: unknown, parser: Command, { failure }: Screen, signal: AbortSignal): ExitCode {
   // Commander also throws for help and version.
   if (error instanceof CommanderError && error.exitCode === 0) return 0;
-  const reported = toAbortReasonOrUsageError(error, parser, signal);
+  const reported = toReportedError(error, parser, signal);
   const exit = getExitCode(reported);
   failure(reported, exit);
   return exit;
@@ -95,7 +95,7 @@ function getCommandPath(command: Command): string {
   return child === undefined ? command.name() : `${command.name()} ${getCommandPath(child)}`;
 }
 
-function toAbortReasonOrUsageError(error: unknown, parser: Command, signal: AbortSignal): unknown {
+function toReportedError(error: unknown, parser: Command, signal: AbortSignal): unknown {
   // After an interruption, any error is its consequence.
   if (signal.aborted) return signal.reason;
   if (!(error instanceof CommanderError)) return error;

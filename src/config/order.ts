@@ -58,7 +58,7 @@ export const isChainNode = (node: AnyNode): node is EthereumNode => getLedger(no
 export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 
 /** Problems with names, order and roles of all nodes. Secret addresses are compared by the names of their secrets. */
-export function findNodeNameAndTopologyProblems(
+export function findNodeListProblems(
   { nodes }: { readonly nodes: readonly AnyNode[] },
   sourceMap: SourceMap,
 ): ConfigProblem[] {

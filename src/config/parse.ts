@@ -3,7 +3,7 @@ import { LedgerholdError } from '../core/errors.ts';
 import { formatCount } from '../core/format-count.ts';
 import { isObject } from '../core/json.ts';
 import { describeSizeLimitIssue } from './bounds.ts';
-import { findNodeNameAndTopologyProblems } from './order.ts';
+import { findNodeListProblems } from './order.ts';
 import { MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
 import { type ConfigProblem, parseWithSourceMap, type SourceMap } from './source-map.ts';
@@ -57,10 +57,7 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
       toProblems(parsed.error, sourceMap).map(onAws ? addCdkOutputsHintIfMissing : (each) => each),
     );
   }
-  const problems = [
-    ...findNodeNameAndTopologyProblems(parsed.data, sourceMap),
-    ...(validate?.(parsed.data, sourceMap) ?? []),
-  ];
+  const problems = [...findNodeListProblems(parsed.data, sourceMap), ...(validate?.(parsed.data, sourceMap) ?? [])];
   if (problems.length > 0) throw new ConfigInvalid(file, problems);
   return parsed.data;
 }

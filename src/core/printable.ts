@@ -19,7 +19,7 @@ export const escapeInvisible = (line: string): string =>
 const toUnicodeEscape = (codeUnit: string): string => `\\u${codeUnit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /** Like `escapeInvisible`, but also truncates a long line for display. */
-export function escapeAndTruncateLine(line: string): string {
+export function toPrintableLine(line: string): string {
   const text = escapeInvisible(line);
   if (text.length <= MAX_LINE_LENGTH) return text;
   return `${text.slice(0, MAX_LINE_LENGTH)}… (${text.length - MAX_LINE_LENGTH} characters more; --json has them)`;

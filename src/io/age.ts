@@ -9,7 +9,7 @@ import {
 } from 'age-encryption';
 import { defineError, LedgerholdError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
-import { splitStreamIntoHeadAndRest } from './chunks.ts';
+import { splitOffHead } from './chunks.ts';
 import { decryptStream, encryptStream, isKmsEnvelope, KMS_ENVELOPE_MAGIC, type StreamKey } from './sealed-stream.ts';
 
 /**
@@ -82,7 +82,7 @@ async function* decrypt(
   source: AsyncIterable<Uint8Array>,
   identities: readonly (string | Identity)[],
 ): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitStreamIntoHeadAndRest(source, findHeaderAndNonceLength, MAX_HEADER_BYTES);
+  const { head, rest } = await splitOffHead(source, findPayloadOffset, MAX_HEADER_BYTES);
   let stream: StreamKey | undefined;
   const createDamageError = (why: string) => new AgeDamaged(why);
   try {
@@ -100,7 +100,7 @@ async function* decrypt(
 }
 
 /** Length of header and nonce. The line that starts with `---` ends the header. */
-function findHeaderAndNonceLength(bytesSoFar: Buffer): number | undefined {
+function findPayloadOffset(bytesSoFar: Buffer): number | undefined {
   if (isKmsEnvelope(bytesSoFar)) return KMS_ENVELOPE_MAGIC.length;
   const mac = bytesSoFar.indexOf('\n--- ');
   const end = mac === -1 ? -1 : bytesSoFar.indexOf('\n', mac + 1);

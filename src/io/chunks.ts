@@ -63,7 +63,7 @@ interface RemainingBytes extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8A
  * Reads a stream's head of at most `limit` bytes. `findHeadLength` returns its length, or undefined if it needs more
  * bytes. `head` is undefined if the stream ended or exceeded the limit before the head was complete.
  */
-export async function splitStreamIntoHeadAndRest(
+export async function splitOffHead(
   source: AsyncIterable<Uint8Array>,
   findHeadLength: (bytesSoFar: Buffer) => number | undefined,
   maxHeadBytes: number,

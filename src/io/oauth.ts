@@ -79,7 +79,7 @@ async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, 
   const response = await oauth.clientCredentialsGrantRequest(server, client, await createClientAuth(auth), parameters, {
     [oauth.customFetch]: (url, { method, headers, body }) =>
       http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
-        toFetchResponseAndWipeBody,
+        consumeAsResponse,
       ),
     // Turns off the OAuth library's HTTPS check: our HTTP client enforces which origins may use plain HTTP.
     [oauth.allowInsecureRequests]: true,
@@ -152,7 +152,7 @@ function importSigningKey(pem: string): oauth.CryptoKey {
 
 const hasDefinedValue = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
 
-export function toFetchResponseAndWipeBody({ status, headers, body }: HttpResponse): Response {
+export function consumeAsResponse({ status, headers, body }: HttpResponse): Response {
   const text = body.toString();
   body.fill(0);
   return new Response([204, 205].includes(status) ? null : text, { status, headers: [...headers] });

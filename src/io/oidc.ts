@@ -1,7 +1,7 @@
 import * as oauth from 'oauth4webapi';
 import { defineError, getErrorMessage, LedgerholdError } from '../core/errors.ts';
 import { createGuardedHttp } from './http.ts';
-import { TokenServerFailed, toFetchResponseAndWipeBody } from './oauth.ts';
+import { consumeAsResponse, TokenServerFailed } from './oauth.ts';
 
 /** A web application as it is registered at an OpenID Connect provider. */
 export interface OidcClient {
@@ -99,7 +99,7 @@ function createTransport({ issuer, token_endpoint, jwks_uri, userinfo_endpoint }
       const { method, headers, body } = call;
       const response = await http(url, { method, headers, ...(method === 'POST' && { body: String(body) }) });
       if (response.status >= 500) throw new TokenServerFailed(url, response.status);
-      return toFetchResponseAndWipeBody(response);
+      return consumeAsResponse(response);
     },
     // The allow-list decides where plain HTTP may be used.
     [oauth.allowInsecureRequests]: true,

@@ -16,9 +16,7 @@ const LOOPBACK_HOSTS = ['localhost', '*.localhost', '127.0.0.1', '::1', '[::1]']
  * as in curl and Go, also with networks (`10.0.0.0/8`) and bare domains, which Node does not support.
  */
 export function readProxySettings(env: NodeJS.ProcessEnv, nodeVersion = process.versions.node): Proxy | undefined {
-  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) =>
-    getEnvInLowerOrUpperCase(env, name),
-  );
+  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => getProxyVariable(env, name));
   if (http === undefined && https === undefined) return undefined;
   const bypassed = [...LOOPBACK_HOSTS, ...(none ?? '').split(/[\s,]+/).flatMap(toNodeNoProxyEntries)];
   const describeRoute = (url: URL): string => {
@@ -40,10 +38,10 @@ export function readProxySettings(env: NodeJS.ProcessEnv, nodeVersion = process.
 }
 
 export const hasProxyVariable = (env: NodeJS.ProcessEnv): boolean =>
-  ['http_proxy', 'https_proxy'].some((name) => getEnvInLowerOrUpperCase(env, name) !== undefined);
+  ['http_proxy', 'https_proxy'].some((name) => getProxyVariable(env, name) !== undefined);
 
 /** An empty variable counts as missing. */
-const getEnvInLowerOrUpperCase = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
+const getProxyVariable = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
   [env[name], env[name.toUpperCase()]].find((value) => value !== undefined && value !== '');
 
 const ensureScheme = (proxy: string): string => (/^[a-z]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`);

@@ -2,7 +2,7 @@
 const stuckCallsByFolder = new Map<string, Set<Promise<unknown>>>();
 
 /** Returns the timed-out file system calls that still hang on a folder. Check it before making new calls there. */
-export function getOrCreateStuckCallSet(folderPath: string): Set<Promise<unknown>> {
+export function getStuckCalls(folderPath: string): Set<Promise<unknown>> {
   const calls = stuckCallsByFolder.get(folderPath) ?? new Set();
   stuckCallsByFolder.set(folderPath, calls);
   return calls;

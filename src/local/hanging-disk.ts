@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { VaultUnavailable } from '../core/vault.ts';
-import { getOrCreateStuckCallSet } from '../io/stuck-calls.ts';
+import { getStuckCalls } from '../io/stuck-calls.ts';
 import { IDLE_TIMEOUT_MINUTES } from '../vault/members/idle-timeout.ts';
 import { pause } from './timers.ts';
 
@@ -22,7 +22,7 @@ export async function withHangingDiskGuard<T>(
   work: (signal: AbortSignal) => Promise<T>,
   ports: GuardPorts = { pause, probe: statfs },
 ): Promise<T> {
-  const stuck = getOrCreateStuckCallSet(folder);
+  const stuck = getStuckCalls(folder);
   const error = new VaultUnavailable(
     `${folder} has not answered for ${IDLE_TIMEOUT_MINUTES} minutes`,
     'Check that the server of the mount is running, and that `ls` answers there.',

@@ -8,7 +8,7 @@ import { getErrorCode } from '../core/errors.ts';
  * time distinguish it from a later process with the same pid. Only Linux has them; elsewhere they are `-`.
  */
 export const createLeaseHolderId = (): string =>
-  [...readHostBootAndPidNamespace(), process.pid, readProcessStartTime(process.pid) ?? '-', randomUUID()].join('/');
+  [...readMachineIds(), process.pid, readProcessStartTime(process.pid) ?? '-', randomUUID()].join('/');
 
 /**
  * True only if the holder's process has certainly ended: it ran on this machine, in this boot and pid namespace, and its pid
@@ -16,23 +16,22 @@ export const createLeaseHolderId = (): string =>
  */
 export function isHolderProcessCertainlyDead(holder: string): boolean {
   const [host, boot, namespace, pid, start] = holder.split('/');
-  const here = readHostBootAndPidNamespace();
+  const here = readMachineIds();
   if (here.includes('-') || [host, boot, namespace].join('/') !== here.join('/')) return false;
   return !/^\d+$/.test(pid ?? '') ? false : readProcessStartTime(Number(pid)) !== start;
 }
 
 /** Like `isHolderProcessCertainlyDead`, for an id stored on this machine's own disk, where another boot id proves a reboot. */
-export function isHolderDeadOrMachineRebooted(holder: string): boolean {
+export function isLocalHolderDead(holder: string): boolean {
   const [host, boot] = holder.split('/');
-  const [thisHost, thisBoot] = readHostBootAndPidNamespace();
+  const [thisHost, thisBoot] = readMachineIds();
   return (host === thisHost && boot !== thisBoot) || isHolderProcessCertainlyDead(holder);
 }
 
 /** Whether this process can see if the holder's process runs: it was started in this boot and pid namespace. */
-export const isHolderVisible = (holder: string): boolean =>
-  holder.startsWith(`${readHostBootAndPidNamespace().join('/')}/`);
+export const isHolderVisible = (holder: string): boolean => holder.startsWith(`${readMachineIds().join('/')}/`);
 
-const readHostBootAndPidNamespace = (): string[] => [
+const readMachineIds = (): string[] => [
   hostname().replaceAll('/', '_'),
   readOrDashIfNotFound(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()),
   readOrDashIfNotFound(() => readlinkSync('/proc/self/ns/pid')),

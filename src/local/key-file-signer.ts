@@ -91,14 +91,17 @@ function parseP256PrivateKey(path: string, pem: string): KeyObject {
   return key;
 }
 
+const KEY_FILE_REMEDY =
+  'Set signing.keyFile to a key made by `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out FILE`. ' +
+  'If an earlier key is lost, name its public key in signing.earlier: earlier backups cannot be verified without it. ' +
+  'A restore needs only --public-key FILE.';
+
 export const KeyFileUnusable = defineError(
   'KeyFileUnusable',
   'usage',
-  (path: string, reason: string, options?: ErrorOptions) => [
+  (path: string, reason: string, options?: ErrorOptions, remedy: string = KEY_FILE_REMEDY) => [
     `the signing key file ${path} cannot be used: ${reason}`,
-    'Set signing.keyFile to a key made by `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out FILE`. ' +
-      'If an earlier key is lost, name its public key in signing.earlier: earlier backups cannot be verified without it. ' +
-      'A restore needs only --public-key FILE.',
+    remedy,
     options,
   ],
 );

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { defineError, getErrorMessage } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 import { readFreeBytes } from './disk.ts';
-import { createLeaseHolderId, isHolderDeadOrMachineRebooted } from './holder.ts';
+import { createLeaseHolderId, isLocalHolderDead } from './holder.ts';
 import { pause } from './timers.ts';
 
 export const NoRoomForTest = defineError('NoRoomForTest', 'external', (message: string, options?: ErrorOptions) => [
@@ -99,7 +99,7 @@ async function listOtherTests(parent: string): Promise<{ folder: string; isRunni
     const [holder, stats] = await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(() => []);
     if (holder === undefined || stats === undefined || holder === ownHolder) continue;
     const isSilent = Math.abs(Date.now() - stats.mtimeMs) > MAX_SILENCE_MS;
-    tests.push({ folder, isRunning: !isSilent && !isHolderDeadOrMachineRebooted(holder) });
+    tests.push({ folder, isRunning: !isSilent && !isLocalHolderDead(holder) });
   }
   return tests;
 }

@@ -88,11 +88,11 @@ export function requireText(row: FactRow, table: string, column: string): string
 export function requireInteger(row: FactRow, table: string, column: string): string {
   const value = requireText(row, table, column);
   if (!/^(?:0|-?[1-9]\d*)$/.test(value)) {
-    throw new PositionUnclear(`${table}.${column} is ${quoteAndTruncate(value)}, not a whole number`);
+    throw new PositionUnclear(`${table}.${column} is ${quoteValue(value)}, not a whole number`);
   }
   return value;
 }
 
 /** A value for a message: quoted and shortened. */
-export const quoteAndTruncate = (value: string): string =>
+export const quoteValue = (value: string): string =>
   JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value);

@@ -104,18 +104,15 @@ export function openDecodedArtifactStream(
   const filters = encodings.toReversed().map((encoding) => createDecoder(key, encoding, decrypt, reuseBuffer));
   const stored = isChunked(artifact)
     ? streamDecodedChunks(vault, artifact, decrypt, { reuseBuffer })
-    : verifyStreamSizeAndDigest(
-        vault.read(key, undefined, { reuseBuffer: reuseBuffer || filters.length > 0 }),
-        artifact,
-      );
+    : verifyStoredStream(vault.read(key, undefined, { reuseBuffer: reuseBuffer || filters.length > 0 }), artifact);
   const hash = plain.sha256 === undefined ? undefined : createHash('sha256');
   let size = 0;
   const opened = filters.reduce<AsyncIterable<Uint8Array>>((bytes, filter) => filter(bytes), stored);
-  const hashAndCountBytes = (bytes: Uint8Array) => {
+  const measureBytes = (bytes: Uint8Array) => {
     hash?.update(bytes);
     size += bytes.length;
   };
-  const checked = tapStream(opened, hashAndCountBytes, () => {
+  const checked = tapStream(opened, measureBytes, () => {
     if (size !== plain.size) throw new ArtifactDamaged(key, `it holds ${size} bytes, not ${plain.size}`);
     if (hash?.digest('hex') !== plain.sha256)
       throw new ArtifactDamaged(key, 'the SHA-256 of what it holds is different');
@@ -180,17 +177,17 @@ export async function readChunkList(
   return parseCanonicalDocument(key, bytes, ChunkList).pieces;
 }
 
-function verifyStreamSizeAndDigest(
+function verifyStoredStream(
   source: AsyncIterable<Uint8Array>,
   { key, size, sha256 }: Artifact,
 ): AsyncIterable<Uint8Array> {
   const hash = createHash('sha256');
   let read = 0;
-  const hashAndCountBytes = (bytes: Uint8Array) => {
+  const measureBytes = (bytes: Uint8Array) => {
     hash.update(bytes);
     read += bytes.length;
   };
-  return tapStream(source, hashAndCountBytes, () => {
+  return tapStream(source, measureBytes, () => {
     if (read !== size) throw new ArtifactDamaged(key, `it has ${read} bytes, not ${size}`);
     if (hash.digest('hex') !== sha256) throw new ArtifactDamaged(key, 'its SHA-256 is different');
   });

@@ -7,7 +7,7 @@ import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { putSigned, readDocument } from './documents.ts';
 import { CONFIGS_PREFIX, getConfigKey, parseConfigNumber } from './layout.ts';
-import { checkTrustedSignature, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
+import { checkTrustedSignature, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 /** One version of a config, without its secrets. Several configs may share a vault; their nodes tell them apart. */
@@ -32,7 +32,7 @@ export async function storeConfig(
   config: Omit<StoredConfig, 'format' | 'n' | 'signer'>,
 ): Promise<boolean> {
   const keys = await listConfigKeysNewestFirst(vault);
-  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]);
+  const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem()]);
   for (const key of keys) {
     const stored = await readTrustedConfig(vault, key, trust, []);
     if (stored === undefined || !shareNode(stored, config)) continue;

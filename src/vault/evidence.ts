@@ -16,7 +16,7 @@ import { readIfIntact } from './summaries.ts';
 import {
   isSignedByTrustedKey,
   listKeyFingerprints,
-  loadPinnedAndEndorsedKeys,
+  resolveTrustedKeys,
   storeSignerPublicKey,
   type Trust,
 } from './trust.ts';
@@ -53,7 +53,7 @@ export async function readEvidence(reader: EvidenceReader, node: string, now: Da
 /** Like `readEvidence`, for a reader that has only public keys. Without any, the vault's own still show damage. */
 export async function readEvidenceWithKeys(vault: Vault, publicKeys: readonly string[], node: string, now: Date) {
   const keys = publicKeys.length > 0 ? publicKeys : await listKeyFingerprints(vault);
-  return readEvidence({ vault, network: undefined, trust: await loadPinnedAndEndorsedKeys(vault, keys) }, node, now);
+  return readEvidence({ vault, network: undefined, trust: await resolveTrustedKeys(vault, keys) }, node, now);
 }
 
 /** Signs and stores what was learned about a node's backups. Resolves to the key, or to undefined if nothing is new. */

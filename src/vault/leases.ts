@@ -95,7 +95,7 @@ export async function claimSlotLease<M extends ManifestFields>(
 }
 
 /** Call this before every effect of a run. Rejects with `StaleFence` if the attempt no longer has the slot. */
-export async function assertAndRenewLease(ports: LeasePorts, attempt: Attempt): Promise<void> {
+export async function confirmLease(ports: LeasePorts, attempt: Attempt): Promise<void> {
   const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
   if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') {
     throw createStaleFenceError(attempt, latest?.value);
@@ -104,7 +104,7 @@ export async function assertAndRenewLease(ports: LeasePorts, attempt: Attempt): 
   const renewed = buildHeldLease(ports, latest.value);
   const { won } = await putNextLeaseVersion(ports.vault, attempt, latest, renewed);
   // A parallel capture of this run may have renewed the lease first, so check again: only a new fence means a loss.
-  if (!won) await assertAndRenewLease(ports, attempt);
+  if (!won) await confirmLease(ports, attempt);
 }
 
 /** Ends the lease. Does nothing if this attempt no longer holds it. */

@@ -41,7 +41,7 @@ export const listVaultSubfolderNames = (
 ): Promise<string[]> => listFolderNames(vault, topFolder);
 
 /** The chains that a member may choose: those in the config, and those that have a history in the vault. */
-export const listConfiguredAndStoredChains = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [
+export const listKnownChains = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [
   ...new Set([...configured, ...(await listVaultSubfolderNames(vault, 'chain'))]),
 ];
 

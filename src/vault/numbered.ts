@@ -12,7 +12,7 @@ export interface NumberedKeys {
  * Lists the document numbers under a prefix, ascending. A gap is represented by its first missing number only, because
  * a single stray object may have an arbitrarily high number.
  */
-export async function listDocumentNumbersAndGapStarts(vault: Vault, prefix: string): Promise<number[]> {
+export async function listDocumentNumbers(vault: Vault, prefix: string): Promise<number[]> {
   const numbers: number[] = [];
   for await (const { key } of vault.list(prefix)) {
     const n = parseKeyNumber(key);

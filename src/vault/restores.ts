@@ -8,7 +8,7 @@ import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readDocument } from './documents.ts';
 import { getRestoreKey, getRestoresPrefix } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
-import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
@@ -68,7 +68,7 @@ export async function readRestoredOrTrustedEntries(
   node: string,
   publicKeys: readonly string[],
 ): Promise<RestoreEntry[]> {
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   const entries: RestoreEntry[] = [];
   for await (const entry of readRestoresNewestFirst(vault, node)) {
     if (entry.value.act === 'restored' || (await isSignedByTrustedKey(vault, trust, entry)))

@@ -32,7 +32,7 @@ export const toFingerprint = (pemOrFingerprint: string): string =>
  * The given keys, and the keys in the vault that a trusted key endorses, directly or through others. A key can be given
  * as PEM or as a fingerprint, which selects the key in the vault. Being stored there does not make a key trusted.
  */
-export async function loadPinnedAndEndorsedKeys(vault: Vault, pemsOrFingerprints: readonly string[]): Promise<Trust> {
+export async function resolveTrustedKeys(vault: Vault, pemsOrFingerprints: readonly string[]): Promise<Trust> {
   const trust = new Map<string, string>();
   for (const key of pemsOrFingerprints) {
     const pem = isFingerprint(key) ? await readStoredPublicKey(vault, key) : key;

@@ -7,7 +7,7 @@ import { type Document, NotADocument, readDocument, UnknownFormat } from './docu
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from './layout.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
-import { listDocumentNumbersAndGapStarts } from './numbered.ts';
+import { listDocumentNumbers } from './numbered.ts';
 import { checkTrustedSignature, type Trust } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
@@ -45,18 +45,18 @@ export async function verifyManifestLog(
   known?: CheckpointBaseline<KnownLog>,
 ): Promise<VerifiedLog> {
   const manifests = known?.log.manifests ?? [];
-  const seqs = await listDocumentNumbersAndGapStarts(vault, getManifestsPrefix(node));
+  const seqs = await listDocumentNumbers(vault, getManifestsPrefix(node));
   const head = seqs.at(-1) ?? 0;
   const entries: LogEntry[] = [];
   const context: VerifyContext = { vault, node, network, trust, slots: mapSlotsToSeqs(manifests) };
   const after = seqs.filter((seq) => seq > manifests.length);
   let before: PreviousManifestDigest | undefined = manifests.at(-1);
-  for (const read of await mapConcurrent(after, (seq) => verifyManifestAndTombstone(context, seq))) {
+  for (const read of await mapConcurrent(after, (seq) => verifyStoredEntry(context, seq))) {
     entries.push(addLinkCheckToEntry(context, read, before));
     before = read.manifest;
   }
   const expired = seqs.filter((seq) => seq <= manifests.length && known?.isNew(getTombstoneKey(node, seq)) === true);
-  const ofExpired = await mapConcurrent(expired, (seq) => verifyManifestAndTombstone(context, seq));
+  const ofExpired = await mapConcurrent(expired, (seq) => verifyStoredEntry(context, seq));
   const findings = ofExpired.flatMap(({ own, ofTombstone }) => [...own, ...ofTombstone]);
   findings.push(
     ...reportManifestNumberZero(seqs, getManifestKey(node, 0)),
@@ -92,7 +92,7 @@ export async function verifyLogEntry(
   seq: number,
   before: StoredManifest | undefined,
 ): Promise<LogEntry> {
-  return addLinkCheckToEntry(context, await verifyManifestAndTombstone(context, seq), before);
+  return addLinkCheckToEntry(context, await verifyStoredEntry(context, seq), before);
 }
 
 type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
@@ -101,7 +101,7 @@ type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
 };
 
 /** Reads a manifest and its tombstone, and runs the checks that do not need the previous manifest. */
-async function verifyManifestAndTombstone(context: VerifyContext, seq: number): Promise<UnlinkedEntry> {
+async function verifyStoredEntry(context: VerifyContext, seq: number): Promise<UnlinkedEntry> {
   const { manifest, findings: own } = await verifyManifestOrigin(context, SETS, seq);
   if (manifest === undefined) return { seq, manifest, tombstone: undefined, own, ofTombstone: [] };
   return { seq, manifest, own, ...(await verifyTombstone(context, manifest)) };
@@ -117,7 +117,7 @@ function addLinkCheckToEntry(
     seq,
     manifest,
     tombstone,
-    findings: [...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, seq, before), ...ofTombstone],
+    findings: [...own, ...verifyManifestLink(context, manifest, seq, before), ...ofTombstone],
   };
 }
 
@@ -157,7 +157,7 @@ export async function verifyManifestOrigin<M extends LinkedManifestFields>(
 }
 
 /** Verifies that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */
-export function verifyPreviousDigestAndUniqueSlot<M extends LinkedManifestFields>(
+export function verifyManifestLink<M extends LinkedManifestFields>(
   { slots }: Pick<VerifyContext, 'slots'>,
   manifest: Document<M> | undefined,
   seq: number,

@@ -10,7 +10,7 @@ import { RestorePlan } from '../../src/core/restore/plan.ts';
 import { runSetBackupLocally } from '../../src/features/backup/run-backup.ts';
 import { openVaultConsole } from '../../src/features/console/vault-console.ts';
 import { requireNamedOrOnlyNode } from '../../src/features/shared/config.ts';
-import { prepareNodeDatabasesAndOrder } from '../../src/features/shared/nodes.ts';
+import { prepareSetNode } from '../../src/features/shared/nodes.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
@@ -165,7 +165,7 @@ nodes:
     await succeed('restore', 'test');
 
     const ctx = await loadTestContext({ cwd, env });
-    const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, 'bank'));
+    const prepared = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, 'bank'));
     const lookupProtocol = (name: string) => ({
       ...getProtocol(name),
       order: [['participant', 'validator-app']] as const,

@@ -4,7 +4,7 @@ import { ComponentName, Fence, NetworkName, Slot } from '../../src/core/names.ts
 import type { Artifact } from '../../src/core/sets/receipts.ts';
 import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
-import { readDumpSummaryAndFacts } from '../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { tessera } from '../../src/protocols/tessera/tessera.ts';
 import { openDecodedArtifactStream } from '../../src/vault/artifact.ts';
@@ -66,9 +66,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   const heldBy = async (vault: MemoryVault, [artifact]: readonly Artifact[]): Promise<Set<string>> => {
     if (artifact === undefined) throw new Error('the dump left no artifact');
     const query = { table: 'encrypted_transaction', columns: ['hash'], max: 'timestamp' };
-    const { facts } = await readDumpSummaryAndFacts(artifact.content, openDecodedArtifactStream(vault, artifact), [
-      query,
-    ]);
+    const { facts } = await summarizeDump(artifact.content, openDecodedArtifactStream(vault, artifact), [query]);
     const [answer] = facts['encrypted_transaction'] ?? [];
     if (answer?.status !== 'rows') throw new Error(`the dump answers ${answer?.status}`);
     return new Set(answer.rows.map(({ hash }) => (hash ?? '').replace(/^\\x/, '')));

@@ -8,7 +8,7 @@ import { Slot } from '../../src/core/names.ts';
 import { RestorePlan } from '../../src/core/restore/plan.ts';
 import { runSetBackupLocally } from '../../src/features/backup/run-backup.ts';
 import { requireNamedOrOnlyNode } from '../../src/features/shared/config.ts';
-import { prepareNodeDatabasesAndOrder } from '../../src/features/shared/nodes.ts';
+import { prepareSetNode } from '../../src/features/shared/nodes.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
@@ -49,7 +49,7 @@ nodes:
 
 async function backUpInWrongOrder({ cwd, env = {} }: CliOptions) {
   const ctx = await loadTestContext({ cwd, env });
-  const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, 'bank'));
+  const prepared = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, 'bank'));
   const order = [['participant', 'validator-app']] as const;
   const lookupProtocol = (name: string) => ({ ...getProtocol(name), order });
   const deps = { clock: ctx.clock, env, signal: ctx.signal, onCapture: () => {}, lookupProtocol };

@@ -6,7 +6,7 @@ import { createBaseContext } from '../../src/cli/base-context.ts';
 import type { CliContext } from '../../src/cli/command.ts';
 import { EXAMPLES } from '../../src/cli/help/examples.ts';
 import { getCommandPath } from '../../src/cli/help/help.ts';
-import { createProgram, loadAndDefineCommand } from '../../src/cli/program.ts';
+import { createProgram, loadCommand } from '../../src/cli/program.ts';
 import { runCli } from '../support/cli/cli.ts';
 
 const cwd = tmpdir();
@@ -15,7 +15,7 @@ const createParser = (onRun: () => void = () => {}) =>
   createProgram({ version: '', streams: { stdout: silent, stderr: silent }, json: false }, async () => onRun());
 
 const program = createParser();
-for (const command of program.commands) await loadAndDefineCommand(command, async () => {});
+for (const command of program.commands) await loadCommand(command, async () => {});
 const listCommands = (command: Command): Command[] => [command, ...command.commands.flatMap(listCommands)];
 const paths = listCommands(program).map(getCommandPath);
 

@@ -10,7 +10,7 @@ import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/key
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../src/protocols/ledger-command.ts';
 import { createLedgerRecords } from '../../src/vault/ledger-records.ts';
 import { NoSuchSet } from '../../src/vault/manifests.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 type RecordPorts = Parameters<typeof createLedgerRecords>[1];
@@ -45,7 +45,7 @@ export async function createCommandFixture(
     network: 'acme' as NetworkName,
     node: 'validator-1' as NodeName,
     signer: async () => signer,
-    trust: async () => loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem()]),
+    trust: async () => resolveTrustedKeys(vault, [await signer.publicKeyPem()]),
     encryption: async () => createAgeEncryption([recipient]),
     decryption: async () => createAgeDecryption(identity),
     deletion: async () => ({ places: [{ vault, janitor: vault }], remains: [] }),

@@ -7,7 +7,7 @@ import { NodeName, Sha256, toInstant } from '../../src/core/names.ts';
 import { recordResults } from '../../src/vault/evidence.ts';
 import { updateMember } from '../../src/vault/members/members.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
-import { loadPinnedAndEndorsedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { findAccessibilityViolations, openConsolePage, waitUntilLoaded } from '../support/console/browser.ts';
 import { describeWithChromium } from '../support/console/describe.ts';
 import { startConsoleProgram } from '../support/console/program.ts';
@@ -97,7 +97,7 @@ describeWithChromium('the console’s page', (getBrowser) => {
 
   test('the web console never shows a damaged, too new, unreachable or empty vault as green', async () => {
     const read = { ...toy, vault: toy.vault.copy() };
-    const trust = await loadPinnedAndEndorsedKeys(read.vault, [toy.keys.publicKey]);
+    const trust = await resolveTrustedKeys(read.vault, [toy.keys.publicKey]);
     const writer = { vault: read.vault, trust, network: NETWORK, signer: toy.keys.signer, by: 'verify' };
     await recordResults({ ...writer, clock: { now: () => new Date() } }, 'validator-1', [
       { kind: 'read', seq: 3, files: [] },

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
 import { createChangedObjectError, type Deliverable, type Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus } from '../s3/errors.ts';
-import { splitAndUploadParts, type UploadedPart } from '../s3/multipart.ts';
+import { type UploadedPart, uploadBodyParts } from '../s3/multipart.ts';
 import { MAX_PARTS } from '../s3/part-sizes.ts';
 import {
   getNewMemberObjectParams,
@@ -138,7 +138,7 @@ async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest,
       const request = new UploadPartCommand({ ...upload.at, ...part });
       return withS3Retry(target, stopSignal, () => target.client.send(request, { abortSignal: stopSignal }));
     };
-    const { Parts, ChecksumCRC32 } = await splitAndUploadParts(
+    const { Parts, ChecksumCRC32 } = await uploadBodyParts(
       verifyBodyStream(item, body(), true),
       () => length,
       signal,

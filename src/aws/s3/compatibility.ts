@@ -15,8 +15,8 @@ import {
   abortUploadIgnoringErrors,
   beginUpload,
   getCompleteUploadParams,
-  splitAndUploadParts,
   type UploadedPart,
+  uploadBodyParts,
 } from './multipart.ts';
 import { listObjects, statObject } from './read.ts';
 import { putObjectOnce } from './write.ts';
@@ -88,7 +88,7 @@ async function uploadInPartsOnce(bucket: S3Bucket, key: string): Promise<boolean
     try {
       const send = (part: UploadedPart) =>
         awaitS3AndTranslateErrors(bucket, bucket.client.send(new UploadPartCommand({ ...upload, ...part })));
-      const sent = await splitAndUploadParts(body, () => 1024, signal, send);
+      const sent = await uploadBodyParts(body, () => 1024, signal, send);
       const complete = new CompleteMultipartUploadCommand(getCompleteUploadParams(upload, sent));
       return await tryCommitConditionalWrite(bucket, key, writeId, () => bucket.client.send(complete));
     } finally {

@@ -29,7 +29,7 @@ export interface SentParts {
  * `@aws-sdk/lib-storage` is not used, because it does not grow the part size for a body of unknown length, and because
  * it completes uploads without a full-object checksum.
  */
-export async function splitAndUploadParts(
+export async function uploadBodyParts(
   body: AsyncIterable<Uint8Array>,
   partSize: (index: number) => number,
   aborted: AbortSignal,

@@ -9,9 +9,9 @@ import {
   abortUploadIgnoringErrors,
   beginUploadIfKeyAbsent,
   getCompleteUploadParams,
-  splitAndUploadParts,
   type Upload,
   type UploadedPart,
+  uploadBodyParts,
 } from './multipart.ts';
 
 /** Writes an object once, in one request. Resolves to false if the key is taken. `digest`: SHA-256 of `body`. */
@@ -44,7 +44,7 @@ export async function streamObjectOnce(
   let small: Uint8Array = new Uint8Array();
   let upload: Promise<Upload> | undefined;
   let committed = false;
-  const uploadPartOrBufferSmallBody = async (part: UploadedPart, signal: AbortSignal) => {
+  const handlePart = async (part: UploadedPart, signal: AbortSignal) => {
     // Only the last part can be undersized, so an undersized first part is the whole body.
     if (part.PartNumber === 1 && part.Body.length < bucket.partSize(0)) {
       small = part.Body;
@@ -55,7 +55,7 @@ export async function streamObjectOnce(
     return awaitS3AndTranslateErrors(bucket, bucket.client.send(request, { abortSignal: signal }), signal);
   };
   try {
-    const sent = await splitAndUploadParts(hashed.bytes, bucket.partSize, aborted, uploadPartOrBufferSmallBody);
+    const sent = await uploadBodyParts(hashed.bytes, bucket.partSize, aborted, handlePart);
     const sha256 = hashed.getDigest();
     if (upload === undefined) committed = await putObjectOnce(bucket, key, small, Buffer.from(sha256, 'hex'));
     else {

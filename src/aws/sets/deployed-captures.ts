@@ -45,7 +45,7 @@ export function createCaptureDispatcher({ trackers, findSource }: DeployedCaptur
 /** Routes each handle to the tracker of its kind. Needs no source configuration. */
 export function combineCaptureTrackers(trackersByKind: CaptureTrackers): CaptureTracker {
   const trackers: CaptureTrackers = { ...trackersByKind, [ENDED]: createFinishedCaptureTracker() };
-  const splitIntoTrackerAndHandle = (handle: string) => {
+  const resolveHandle = (handle: string) => {
     const space = handle.indexOf(' ');
     const tracker = trackers[handle.slice(0, space)];
     if (tracker !== undefined) return { tracker, own: handle.slice(space + 1) };
@@ -56,11 +56,11 @@ export function combineCaptureTrackers(trackersByKind: CaptureTrackers): Capture
   };
   return {
     poll: async (handle, waitSeconds) => {
-      const { tracker, own } = splitIntoTrackerAndHandle(handle);
+      const { tracker, own } = resolveHandle(handle);
       return tracker.poll(own, waitSeconds);
     },
     finish: async (handle) => {
-      const { tracker, own } = splitIntoTrackerAndHandle(handle);
+      const { tracker, own } = resolveHandle(handle);
       return tracker.finish(own);
     },
     attest: async (predecessor) => {

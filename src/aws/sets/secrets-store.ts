@@ -43,7 +43,7 @@ export async function storeCandidateSecretVersion(
   artifact: VaultFileRef,
 ): Promise<StoredSecret> {
   const replaces = await ensureCurrentVersion(client, secretId);
-  const { form, text } = await encodeAsGzipOrVaultPointer(body, artifact);
+  const { form, text } = await encodeSecretValue(body, artifact);
   const versionId = computeVersionId(run, artifact);
   const command = new PutSecretValueCommand({
     SecretId: secretId,
@@ -106,7 +106,7 @@ async function ensureCurrentVersion(client: SecretsManagerClient, secretId: stri
   return current[0];
 }
 
-async function encodeAsGzipOrVaultPointer(body: Uint8Array, { key, sha256: stored }: VaultFileRef) {
+async function encodeSecretValue(body: Uint8Array, { key, sha256: stored }: VaultFileRef) {
   const packed = await promisify(gzip)(body);
   const inline = { format: IDENTITIES_SECRET_FORMAT, sha256: sha256(body), gzip: packed.toString('base64') };
   packed.fill(0);

@@ -120,12 +120,12 @@ async function findOwnSnapshot(
   rds: RDSClient,
 ): Promise<SnapshotFacts | undefined> {
   const found = await fetchSnapshotFacts(rds, expected.kind, expected.id);
-  if (found !== undefined) assertSnapshotSourceAndTagsMatch(expected, found);
+  if (found !== undefined) assertSnapshotMatches(expected, found);
   return found;
 }
 
 /** Compares the tags, which name the slot, the attempt and the digests of its predecessors. */
-function assertSnapshotSourceAndTagsMatch(
+function assertSnapshotMatches(
   { id, source, tags }: Pick<Handle, 'id' | 'source' | 'tags'>,
   found: SnapshotFacts,
 ): void {
@@ -206,7 +206,7 @@ function requireOwnSnapshot(handle: Handle, found: SnapshotFacts | undefined): S
       'Find out who deleted it (CloudTrail: DeleteDBSnapshot); the next run makes a new one.',
     );
   }
-  assertSnapshotSourceAndTagsMatch(handle, found);
+  assertSnapshotMatches(handle, found);
   return found;
 }
 
@@ -254,7 +254,7 @@ async function verifyPredecessorSnapshots(
       throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is gone`);
     if (found.status !== 'available')
       throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is ${found.status}`);
-    assertSnapshotSourceAndTagsMatch({ id, source, tags }, found);
+    assertSnapshotMatches({ id, source, tags }, found);
   }
 }
 

@@ -12,7 +12,7 @@ import type { RdsSourceFacts } from './describe.ts';
 import { readSnapshotInventory } from './inventory.ts';
 import { createRestoreWindowReader } from './logs.ts';
 import { createSnapshotRestorer } from './restores.ts';
-import { type OnSnapshotProgress, type ServerOrder, takeRdsSnapshotsAndWait } from './servers.ts';
+import { type OnSnapshotProgress, type ServerOrder, takeRdsSnapshots } from './servers.ts';
 import { type RdsSource, requireUsableSource } from './source.ts';
 
 /** The SDK's default chain supplies credentials, and the Region if absent. */
@@ -44,7 +44,7 @@ export function createRdsSnapshotCapturer(vault: Vault, clock: Clock) {
     /** Checks that a snapshot of the database is possible now, but takes none. Rejects like `requireUsableSource`. */
     check: async ({ kind, id }: RdsSource): Promise<void> => void (await requireUsableSource(kind, id, deps)),
     capture: (orders: readonly ServerOrder[], onProgress: OnSnapshotProgress) =>
-      takeRdsSnapshotsAndWait(orders, deps, onProgress),
+      takeRdsSnapshots(orders, deps, onProgress),
   };
 }
 

@@ -18,7 +18,7 @@ import {
   type SnapshotCopies,
 } from '../../core/restore/rds.ts';
 import {
-  describeRequestedStorageAndLogExports,
+  describeRequestedSettings,
   getSourceTagsUpToLimit,
   REFUSED_SETTINGS_TAG,
   selectRequestableStorageSettings,
@@ -104,7 +104,7 @@ async function restoreWithFallback(
     await restore(client, target, tags);
   } catch (error) {
     if (!(error instanceof RdsRefused) || !SETTINGS_REFUSED.includes(error.code)) throw error;
-    if (describeRequestedStorageAndLogExports(snapshot).length === 0) throw error;
+    if (describeRequestedSettings(snapshot).length === 0) throw error;
     const { storageType: _storageType, logExports: _logExports, ...settings } = snapshot.settings;
     const plain = { ...target, snapshot: { ...snapshot, settings } };
     await restore(client, plain, { ...tags, [REFUSED_SETTINGS_TAG]: error.code });

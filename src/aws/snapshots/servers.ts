@@ -18,7 +18,7 @@ export type OnSnapshotProgress = (progress: string) => Promise<void>;
  * Snapshots instances and clusters concurrently, while their writers are stopped. Resolves, in the given order, when
  * all snapshots are available. Retries on `RdsUnavailable`. Rejects with `StoppedTooLong` or a snapshot step's error.
  */
-export async function takeRdsSnapshotsAndWait(
+export async function takeRdsSnapshots(
   orders: readonly ServerOrder[],
   deps: RdsDeps,
   onProgress: OnSnapshotProgress,

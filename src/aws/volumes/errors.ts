@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { escapeAndTruncateLine } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/printable.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
 
 export const Ec2Refused = defineCaptureFailure('Ec2Refused', 'external', (what: string, why: string) => [
@@ -64,7 +64,7 @@ const QUOTA_CODES = ['SnapshotLimitExceeded', 'PendingSnapshotLimitExceeded', 'R
 
 const getErrorName = (error: unknown): string => (error instanceof Error ? error.name : '');
 
-export const isRateLimited = (error: unknown): boolean =>
+export const isEc2Throttled = (error: unknown): boolean =>
   [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorName(error));
 
 export const isSnapshotNotFound = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.NotFound';
@@ -97,7 +97,7 @@ export function translateEc2Error(
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   // An authorization failure may end with a long encoded message that only AWS can decode. Drop it.
   const [message = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
-  const why = escapeAndTruncateLine(message === '' ? code : `${message} (${code})`);
-  const isTransient = status === undefined || status >= 500 || isRateLimited(error);
+  const why = toPrintableLine(message === '' ? code : `${message} (${code})`);
+  const isTransient = status === undefined || status >= 500 || isEc2Throttled(error);
   return new (isTransient ? Ec2Unavailable : Ec2Refused)(actionDescription, why);
 }

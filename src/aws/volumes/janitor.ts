@@ -3,13 +3,13 @@ import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volum
 import { TAG } from '../../core/snapshots/snapshots.ts';
 import type { Ec2Deps } from './deps.ts';
 import { callEc2 } from './errors.ts';
-import { removeSnapshot } from './snapshots.ts';
+import { removeEbsSnapshot } from './snapshots.ts';
 
 /** Lists and deletes a network's EBS snapshots in one Region. Rejects with `Ec2Refused` or `Ec2Unavailable`. */
 export function createEbsJanitor(network: string, deps: Ec2Deps): VolumeJanitor<ManagedVolumeSnapshot[]> {
   return {
     list: (node) => callEc2(`to list the snapshots in ${deps.region}`, () => listNodeSnapshots(network, node, deps)),
-    remove: ({ id }) => removeSnapshot(id.slice(id.indexOf('/') + 1), deps),
+    remove: ({ id }) => removeEbsSnapshot(id.slice(id.indexOf('/') + 1), deps),
   };
 }
 

@@ -22,7 +22,7 @@ import {
   EbsSnapshotLate,
   Ec2Refused,
   Ec2Unavailable,
-  isRateLimited,
+  isEc2Throttled,
   isSnapshotInUse,
   isSnapshotNotFound,
   translateEc2Error,
@@ -60,7 +60,7 @@ export async function startEbsSnapshots(
       const within = readyWithin.get(VolumeId);
       if (volume === undefined || within === undefined) {
         // This volume was attached to the instance after we listed its volumes, so its snapshot is unwanted.
-        await removeSnapshot(SnapshotId, deps);
+        await removeEbsSnapshot(SnapshotId, deps);
         continue;
       }
       const snapshot = createPendingSnapshot(SnapshotId, volume, within, deps, signal);
@@ -88,7 +88,7 @@ async function requestSnapshots(
   if (ids.length === 1 || others.length > MAX_EXCLUDED_VOLUMES) {
     const all: SnapshotInfo[] = [];
     for (const VolumeId of ids) {
-      const buildCommand = () => new CreateSnapshotCommand({ VolumeId, ...buildSnapshotDescriptionAndTags(attempt) });
+      const buildCommand = () => new CreateSnapshotCommand({ VolumeId, ...buildSnapshotLabels(attempt) });
       all.push(await withRateLimitRetry([VolumeId], deps, signal, () => deps.ec2WithoutRetries.send(buildCommand())));
     }
     return all;
@@ -98,8 +98,7 @@ async function requestSnapshots(
     ExcludeBootVolume: true,
     ...(others.length > 0 && { ExcludeDataVolumeIds: others }),
   };
-  const buildCommand = () =>
-    new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotDescriptionAndTags(attempt) });
+  const buildCommand = () => new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotLabels(attempt) });
   const { Snapshots = [] } = await withRateLimitRetry(ids, deps, signal, () =>
     deps.ec2WithoutRetries.send(buildCommand()),
   );
@@ -107,7 +106,7 @@ async function requestSnapshots(
 }
 
 /** Builds a snapshot's description, and the tags by which retention finds it. */
-const buildSnapshotDescriptionAndTags = ({ network, node, slot, fence }: VolumeAttempt) => ({
+const buildSnapshotLabels = ({ network, node, slot, fence }: VolumeAttempt) => ({
   Description: `Ledgerhold: ${network}, ${node}, slot ${slot}`,
   TagSpecifications: [
     {
@@ -135,7 +134,7 @@ async function withRateLimitRetry<Output>(
     try {
       return await request();
     } catch (error) {
-      if (!isRateLimited(error) || tries === MAX_ATTEMPTS)
+      if (!isEc2Throttled(error) || tries === MAX_ATTEMPTS)
         throw translateEc2Error(error, `to take a snapshot of ${volume}`, { volume, region });
     }
     await pause(PAUSE_SECONDS, signal);
@@ -170,7 +169,7 @@ function createPendingSnapshot(
         },
       };
     },
-    remove: () => removeSnapshot(snapshotId, deps),
+    remove: () => removeEbsSnapshot(snapshotId, deps),
   };
 }
 
@@ -204,7 +203,7 @@ async function waitForSnapshot(
 }
 
 /** Idempotent. Returns `busy` if an AMI uses the snapshot. */
-export async function removeSnapshot(id: string, { ec2 }: Pick<Ec2Deps, 'ec2'>): Promise<'busy' | undefined> {
+export async function removeEbsSnapshot(id: string, { ec2 }: Pick<Ec2Deps, 'ec2'>): Promise<'busy' | undefined> {
   try {
     await ec2.send(new DeleteSnapshotCommand({ SnapshotId: id }));
     return undefined;

@@ -1,17 +1,13 @@
 import { basename } from 'node:path';
 import { quoteShellPath } from '../../core/shell-quote.ts';
-import {
-  type NewAwsConfig,
-  NewAwsConfigJson,
-  writeAwsConfigAndCdkApp,
-} from '../../features/setup/create-aws-config.ts';
+import { type NewAwsConfig, NewAwsConfigJson, writeAwsProject } from '../../features/setup/create-aws-config.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 
 /** `init --aws`. */
 export async function createAwsConfig(cli: CliContext, protocol: string): Promise<CommandResult> {
   const configFile = cli.flags.config;
-  const data = await writeAwsConfigAndCdkApp(createBaseContext(cli), { configFile, protocol });
+  const data = await writeAwsProject(createBaseContext(cli), { configFile, protocol });
   return { exit: 0, code: 'WRITTEN', data, schema: NewAwsConfigJson, text: formatNextSteps(data) };
 }
 

@@ -4,11 +4,7 @@ import {
   toAdoptedResourcesJson,
   writeRetainedResourcesIntoConfig,
 } from '../../features/setup/adopt-retained.ts';
-import {
-  PROTOCOLS_WITH_EXAMPLE,
-  toNewConfigJson,
-  writeExampleConfigAndGitignore,
-} from '../../features/setup/create-config.ts';
+import { PROTOCOLS_WITH_EXAMPLE, toNewConfigJson, writeExampleProject } from '../../features/setup/create-config.ts';
 import type { WorkingConfigRequest } from '../../features/setup/create-working-config.ts';
 import { toStackOutputsJson, writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
 import {
@@ -101,13 +97,13 @@ async function runInit(cli: CliContext, flags: Flags, args: readonly string[]): 
   const addresses = shouldAsk ? ((await cli.ask?.(ADDRESS_QUESTION))?.match(/\S+/g) ?? []) : args;
   if (addresses.length === 0) {
     refuseOptions(settings, 'needs an address', 'Add the address of the node’s database or RPC.');
-    return createOrUpdateConfigFile(cli, { ...flags, protocol: protocol ?? 'splice' });
+    return runInitWithoutAddress(cli, { ...flags, protocol: protocol ?? 'splice' });
   }
   refuseOptions(otherModes, 'does not go with an address');
   return createConfigFromAddresses(cli, { ...flags, addresses, configFile: cli.flags.config });
 }
 
-async function createOrUpdateConfigFile(
+async function runInitWithoutAddress(
   cli: CliContext,
   {
     protocol,
@@ -156,7 +152,7 @@ async function createOrUpdateConfigFile(
     return { exit: 0, code: 'WRITTEN', data: toStackOutputsJson(result), schema: StackOutputsJson, text };
   }
   const ctx = createBaseContext(cli);
-  const result = await writeExampleConfigAndGitignore(ctx, { configFile, protocol });
+  const result = await writeExampleProject(ctx, { configFile, protocol });
   const text = formatNewConfig(result, configFile, ctx.formatCommand);
   return { exit: 0, code: 'WRITTEN', data: toNewConfigJson(result), schema: NewConfigJson, text };
 }

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { SigningKeyJson, toSigningKeyJson } from '../../features/keys/json.ts';
-import { createAndEndorseNextSigningKey, type SigningKeyRequest } from '../../features/keys/rotate-signing-key.ts';
+import { createNextSigningKey, type SigningKeyRequest } from '../../features/keys/rotate-signing-key.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatKeyRotationNextSteps } from '../render/keys.ts';
@@ -16,7 +16,7 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runKeysRotate(cli: CliContext, flags: SigningKeyRequest): Promise<CommandResult> {
   const ctx = await loadContext(cli);
-  const result = await createAndEndorseNextSigningKey(ctx, flags);
+  const result = await createNextSigningKey(ctx, flags);
   return {
     exit: 0,
     code: 'ENDORSED',

@@ -13,7 +13,7 @@ import { runVerify } from '../commands/verify-vault.ts';
 import { getExitCode } from '../exit-codes.ts';
 import { formatFailure, toFailureJson } from '../render/failure.ts';
 import { FailureJson } from './json.ts';
-import { runMemberOutageAndLateJoinDemo } from './members.ts';
+import { runCatchUpDemo } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
 import type { ChainResults, RunDemoStep } from './results.ts';
@@ -46,7 +46,7 @@ export async function runChainBackupDemo(
   const second = await runStep(`chain: the same run again, ${last.name} is back`, 0, () =>
     runChainBackupForSlot('demo-2'),
   );
-  const members = await runMemberOutageAndLateJoinDemo(cli, runStep);
+  const members = await runCatchUpDemo(cli, runStep);
   const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
   const verify = await runStep('verify --deep: every position, every block', 0, () =>
     runVerify(cli, { ...verifyFlags, all: true, deep: true }, []),

@@ -12,8 +12,8 @@ import { runPastDays } from './history.ts';
 import { DemoJson, toDemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import { createPasteFormat } from './pasted-command.ts';
-import { formatDamageAndViolations, formatDemoSetup } from './render.ts';
-import { runDamageAndRestoreDemo } from './restore.ts';
+import { formatDemoDamage, formatDemoSetup } from './render.ts';
+import { runRestoreDemo } from './restore.ts';
 import type { DemoDamage, DemoResults } from './results.ts';
 import { DEMO_FILES, type DemoSetup, HISTORY_DAYS, startDemo } from './setup.ts';
 import { assertExitCode, createPrintingStepRunner, silenceProgress } from './steps.ts';
@@ -86,7 +86,7 @@ async function runDemoParts(
   addRow(summary.formatDrillRow(drill));
   const chain = await runChainBackupDemo(setup, show);
   for (const row of summary.formatChainRows(chain)) addRow(row);
-  const restore = await runDamageAndRestoreDemo(setup, show);
+  const restore = await runRestoreDemo(setup, show);
   addRow(summary.formatRestoreRow(restore));
   await prepareForConsole(setup);
   return { history, backup, verify, flipped, reversed, drill, chain, restore };
@@ -100,7 +100,7 @@ async function runDamageStepExpectingFailure(
   cli.note('');
   cli.note(`— ${title}`);
   const damage = await damageAndVerify();
-  for (const line of formatDamageAndViolations(damage)) cli.note(`  ${line}`);
+  for (const line of formatDemoDamage(damage)) cli.note(`  ${line}`);
   assertExitCode(title, 1, damage.found);
   return damage;
 }

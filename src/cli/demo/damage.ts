@@ -5,7 +5,7 @@ import { toSlot } from '../../core/time/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
 import { runSetBackupLocally } from '../../features/backup/run-backup.ts';
 import { requireNamedOrOnlyNode } from '../../features/shared/config.ts';
-import { prepareNodeDatabasesAndOrder } from '../../features/shared/nodes.ts';
+import { prepareSetNode } from '../../features/shared/nodes.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
@@ -38,7 +38,7 @@ export async function demonstrateWrongOrder({ cli, network, dumper = PG_DUMP }: 
   return withTemporaryVaultPath(async (vault) => {
     const ctx = await loadContext(cli);
     const elsewhere = { ...ctx, config: { ...ctx.config, vault: { folder: vault } } };
-    const prepared = await prepareNodeDatabasesAndOrder(elsewhere, requireNamedOrOnlyNode(ctx.config, VALIDATOR_NODE));
+    const prepared = await prepareSetNode(elsewhere, requireNamedOrOnlyNode(ctx.config, VALIDATOR_NODE));
     const { clock, env, signal } = cli;
     const dumpAfterNextUpdate: Dumper['dump'] = async (...dump) => {
       await network.load.waitForOffset(network.load.ingested + 1n);

@@ -23,7 +23,7 @@ export async function registerFirstMembers(cli: CliContext, runStep: RunDemoStep
 }
 
 /** One member fails and later catches up. Another one joins late. Each member verifies its files. */
-export async function runMemberOutageAndLateJoinDemo(cli: CliContext, runStep: RunDemoStep): Promise<MemberResults> {
+export async function runCatchUpDemo(cli: CliContext, runStep: RunDemoStep): Promise<MemberResults> {
   const [, failing] = FIRST;
   const folder = join(cli.cwd, getMemberFolder(failing));
   const away = join(cli.cwd, `${getMemberFolder(failing)}-away`);

@@ -64,7 +64,7 @@ export const formatOffsetsAfterRestart = ({ lost, restored, reached }: RestoreRe
   '  if it still has them. This toy makes new updates.',
 ];
 
-export const formatDamageAndViolations = ({ what, found }: DemoDamage): string[] => [
+export const formatDemoDamage = ({ what, found }: DemoDamage): string[] => [
   `${what}:`,
   ...listViolations(found).map((text) => `  found: ${text}`),
 ];

@@ -10,7 +10,7 @@ import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
 const ENOUGH_UPDATES = 20n;
 
 /** Drops the node's tables, restores the newest set, and restarts the node. Skipped with a note on PGlite. */
-export async function runDamageAndRestoreDemo(
+export async function runRestoreDemo(
   { cli, network }: DemoSetup,
   runStep: RunDemoStep,
 ): Promise<RestoreResults | undefined> {

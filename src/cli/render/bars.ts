@@ -1,6 +1,6 @@
 import type { WriteStream } from 'node:tty';
 import { DefaultRenderer, Listr, ListrLogger, type ListrTask, ListrTaskState, ProcessOutput } from 'listr2';
-import { escapeAndTruncateLine } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/printable.ts';
 import { formatProgress, type ProgressView } from './progress.ts';
 import type { Sink } from './screen.ts';
 
@@ -49,25 +49,25 @@ function createProgressLine(name: string): ProgressLine {
   const ended = Promise.withResolvers<void>();
   // The task may fail before listr2 awaits it.
   ended.promise.catch(() => {});
-  let title = escapeAndTruncateLine(name);
+  let title = toPrintableLine(name);
   let begun = false;
   let wrapper: Parameters<ListrTask['task']>[1] | undefined;
-  const syncTaskTitleAndState = () => {
+  const updateTask = () => {
     if (wrapper === undefined) return;
     wrapper.title = title;
     // Listr2 starts all tasks at once, so the displayed state is set here.
     wrapper.task.state$ = begun ? ListrTaskState.STARTED : ListrTaskState.WAITING;
   };
   const setLineText = (text: string) => {
-    [title, begun] = [escapeAndTruncateLine(`${name}  ${text}`), true];
-    syncTaskTitleAndState();
+    [title, begun] = [toPrintableLine(`${name}  ${text}`), true];
+    updateTask();
   };
   return {
     task: {
       title,
       task: async (_context, taskWrapper) => {
         wrapper = taskWrapper;
-        syncTaskTitleAndState();
+        updateTask();
         await ended.promise;
         if (!begun) taskWrapper.skip();
       },
@@ -75,6 +75,6 @@ function createProgressLine(name: string): ProgressLine {
     draw: setLineText,
     begin: () => setLineText('in progress'),
     end: ended.resolve,
-    fail: (why) => ended.reject(new Error(escapeAndTruncateLine(`${name}: ${why}`))),
+    fail: (why) => ended.reject(new Error(toPrintableLine(`${name}: ${why}`))),
   };
 }

@@ -1,4 +1,4 @@
-import { escapeAndTruncateLine, escapeInvisible } from '../../core/printable.ts';
+import { escapeInvisible, toPrintableLine } from '../../core/printable.ts';
 import { MANUAL_FOLDER } from '../../features/shared/package-root.ts';
 import type { CliContext, CommandResult, GlobalFlags, LogFormat } from '../command.ts';
 import { colorStateWords, paint, shouldUseColor } from './color.ts';
@@ -43,7 +43,7 @@ export const getTerminalWidth = ({ columns = 0 }: Sink): number => (columns > 0 
 
 export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: GlobalFlags): Screen {
   const layOut = (sink: Sink, lines: readonly string[], color: typeof colorErrorName = colorStateWords): string => {
-    const escaped = lines.map(escapeAndTruncateLine);
+    const escaped = lines.map(toPrintableLine);
     const wrapped = sink.isTTY === true ? wrapLines(escaped.map(locateManual), getTerminalWidth(sink)) : escaped;
     const hasColor = shouldUseColor(sink.isTTY === true, env);
     return wrapped.map((line, index) => `${hasColor ? color(line, index) : line}\n`).join('');

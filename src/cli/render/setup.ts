@@ -111,7 +111,9 @@ export function formatAdoptedResources(result: AdoptedResources, configFile: str
 const WITHOUT_ICU = `Servers before ${FIRST_WITH_ICU} have no ICU: to test restores of databases that sort by it, install the system's packages.`;
 
 export const formatPostgresInstall = ({ installed, hasServerWithoutIcu }: PostgresInstall): string[] => [
-  ...installed.map((each) => `PostgreSQL ${each.version}: ${each.kept ? 'was there' : 'installed'}, ${each.folder}`),
+  ...installed.map(
+    (each) => `PostgreSQL ${each.version}: ${each.kept ? 'already installed' : 'installed'}, ${each.folder}`,
+  ),
   '`backup` and `restore` find them automatically.',
   ...(hasServerWithoutIcu ? [WITHOUT_ICU] : []),
 ];

@@ -17,7 +17,7 @@ export function formatVerifyResult(result: VerifyResult): string[] {
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
     ...all.filter(isShown).map(({ level, code, text }) => `  ${level} ${code}: ${text}`),
     ...(result.mode === 'structure' ? [] : formatIntactBackups(sets)),
-    ...formatComparedAndRememberedLines(result),
+    ...formatComparedCopies(result),
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${text}`),
   ];
 }
@@ -47,7 +47,7 @@ function formatSecondVaultLine({ secondVault, mode }: VerifyResult): string[] {
   return [`${formatState(status, mode === 'structure')}  second vault ${vault}  ${formatBytes(bytes)} read`];
 }
 
-function formatComparedAndRememberedLines({ compared, remembered }: VerifyResult): string[] {
+function formatComparedCopies({ compared, remembered }: VerifyResult): string[] {
   const lines = compared.flatMap((other) =>
     other.chains.map(({ node, seq }) => `compared with ${other.with}: ${node} up to manifest ${seq}`),
   );

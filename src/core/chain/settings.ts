@@ -36,7 +36,7 @@ export interface CurrentSettings extends ChainSettings {
   readonly since: string | null;
 }
 
-export const getIntervalSeconds = ({ timesADay }: ChainSettings): number => DAY_SECONDS / timesADay;
+export const getChainIntervalSeconds = ({ timesADay }: ChainSettings): number => DAY_SECONDS / timesADay;
 
 /**
  * The newest slot that is due. Undefined if there is none. Slots from before the settings changed do not count: a
@@ -44,7 +44,7 @@ export const getIntervalSeconds = ({ timesADay }: ChainSettings): number => DAY_
  */
 export function findLatestDueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
   if (!settings.enabled) return undefined;
-  const last = createSchedule(getIntervalSeconds(settings), timeZone).last(now);
+  const last = createSchedule(getChainIntervalSeconds(settings), timeZone).last(now);
   const since = new Date(settings.since ?? 0);
   return last < since && !isInFuture(since, now) ? undefined : last;
 }

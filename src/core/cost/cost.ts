@@ -116,7 +116,7 @@ function estimateOperatingCosts(
 ): CostLine[] {
   const sumOverMonthlyRuns = (getAmountPerRun: (node: NodeLoad) => number) =>
     sum(nodes, (node) => countMonthlyRuns(node) * getAmountPerRun(node));
-  const listEnteredStates = (node: NodeLoad) => listStatesEnteredByBackup(definition, estimateWavesAndPolls(node));
+  const listEnteredStates = (node: NodeLoad) => listStatesEnteredByBackup(definition, estimateRunShape(node));
   const transitions = sumOverMonthlyRuns((node) => listEnteredStates(node).length);
   const calls = sumOverMonthlyRuns((node) => listEnteredStates(node).filter(({ Type }) => Type === 'Task').length);
   const seconds = calls * COST_ASSUMPTIONS.lambdaSeconds * LAMBDA_GIBIBYTES;
@@ -220,7 +220,7 @@ function estimateSnapshotCopyCosts(
 function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): CostLine[] {
   const requests = nodes.map((node) => ({
     runs: countMonthlyRuns(node),
-    ...countVaultRequests(estimateWavesAndPolls(node), node.edges),
+    ...countVaultRequests(estimateRunShape(node), node.edges),
   }));
   const reads = sum(requests, (each) => each.runs * each.reads);
   const writes = sum(requests, (each) => each.runs * each.writes);
@@ -255,7 +255,7 @@ function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): Cos
 }
 
 /** Assumes that every capture is polled as often as a snapshot, which overestimates identity captures. */
-function estimateWavesAndPolls({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
+function estimateRunShape({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
   return { waves, polls: databases.length === 0 ? 1 : countPolls(COST_ASSUMPTIONS.snapshotSeconds) };
 }
 

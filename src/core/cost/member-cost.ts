@@ -74,7 +74,7 @@ export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, member
 }
 
 /** Evaluates a metric for the backfill of the history, and for all runs of a month. */
-const computeBackfillAndMonthlyTotals = (
+const computeTotals = (
   { history, run, runsAMonth }: MemberLoad,
   measureDelivery: (shipment: DeliveryVolume) => number,
 ): Dollars => ({
@@ -87,15 +87,15 @@ const countMonthlyReadBacks = ({ reads }: MemberLoad): number => (reads ? MONTH_
 
 function estimateCostsPaidByNetwork(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, onAws, elsewhere } = load;
-  const requests = computeBackfillAndMonthlyTotals(load, (shipment) =>
+  const requests = computeTotals(load, (shipment) =>
     computeS3RequestCost(countDeliveryVaultRequests(shipment), prices),
   );
   const pollCost = onAws ? POLLS_PER_MONTH * computeS3RequestCost(POLL_REQUESTS, prices) : 0;
-  const signed = computeBackfillAndMonthlyTotals(load, countDeliveryReceipts);
+  const signed = computeTotals(load, countDeliveryReceipts);
   const month = signed.month + countMonthlyReadBacks(load);
   const perSignature = prices.kmsPer10000Signatures / 10_000;
   const each = `${formatRounded(runsAMonth)} runs a month that add ${formatRounded(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
-  const sent = computeBackfillAndMonthlyTotals(load, ({ bytes }) => bytes / GIGABYTE);
+  const sent = computeTotals(load, ({ bytes }) => bytes / GIGABYTE);
   const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
   return [
     createNetworkCostLine('Requests to the vault', `${formatRounded(history.objects)} objects; ${each}`, {
@@ -130,7 +130,7 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
   const readings = countMonthlyReadBacks(load);
   const reading = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
   const computeTotalsIncludingReadBacks = (measureDelivery: (shipment: DeliveryVolume) => number): Dollars => {
-    const { backfill, month } = computeBackfillAndMonthlyTotals(load, measureDelivery);
+    const { backfill, month } = computeTotals(load, measureDelivery);
     return { backfill, month: month + readings * measureDelivery(reading) };
   };
   const [transitions, turns, seconds] = [
@@ -164,7 +164,7 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
 
 function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
-  const put = computeBackfillAndMonthlyTotals(load, ({ objects }) => objects);
+  const put = computeTotals(load, ({ objects }) => objects);
   const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
   const createMemberCostLine = (
     label: string,
@@ -179,7 +179,7 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
     month: monthlyDollars,
   });
   // S3 copies a file in three requests: it begins an upload, copies, and ends the upload.
-  const requests = computeBackfillAndMonthlyTotals(load, ({ objects, files }) => objects + 2 * files);
+  const requests = computeTotals(load, ({ objects, files }) => objects + 2 * files);
   const perPut = prices.s3Per1000Writes / 1000;
   const sentBack = elsewhere ? (history.bytes / GIGABYTE) * prices.transferPerGigabyteToAnotherRegion : 0;
   const aWeek = (history.objects / 1000) * prices.s3Per1000Reads + sentBack;

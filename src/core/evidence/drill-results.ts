@@ -1,5 +1,5 @@
 import { parseSetSeq } from '../names.ts';
-import { type DrillRecord, findFirstWorstOrLastStep } from '../sets/drill.ts';
+import { type DrillRecord, findDecidingStep } from '../sets/drill.ts';
 import { DAMAGE_ERRORS, type Result } from './record.ts';
 
 /** The steps that load a backup. The others depend on trusted keys, on this machine or on the node's software. */
@@ -9,7 +9,7 @@ const LOADING_STEP = /^(?:restore |open |import |check positions|check the head|
 export function toRestoreResults(drill: Omit<DrillRecord, 'signer'>): Extract<Result, { kind: 'restore' }>[] {
   const seq = parseSetSeq(drill.set);
   if (drill.outcome === 'passed') return drill.rtoMilliseconds > 0 ? [{ kind: 'restore', seq }] : [];
-  const { name = '', outcome, text = '' } = findFirstWorstOrLastStep(drill.steps) ?? {};
+  const { name = '', outcome, text = '' } = findDecidingStep(drill.steps) ?? {};
   const isDamage = [...DAMAGE_ERRORS, 'DrillSnapshotGone'].some((error) => text.startsWith(`${error}:`));
   // All its rows come back, so a plan must not lose them for an older backup. The drill's own record raises the alarm.
   const isIncomplete = text.startsWith('RestoreIncomplete:');

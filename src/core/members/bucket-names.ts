@@ -20,11 +20,9 @@ const ACCOUNT_REGIONAL_NAME = new RegExp(`-(?<account>\\d{12})-(?<region>${REGIO
 
 /** Validates the bucket details that a member submits, without a network call. */
 export function validateSubmittedBucket(submitted: SubmittedBucket): readonly MemberFault[] {
-  return [
-    validateBucketName(submitted),
-    validateRegionPartition(submitted),
-    validateKeyAccountAndRegion(submitted),
-  ].filter((fault) => fault !== undefined);
+  return [validateBucketName(submitted), validateRegionPartition(submitted), validateKeyLocation(submitted)].filter(
+    (fault) => fault !== undefined,
+  );
 }
 
 function validateBucketName({ bucket, account, region }: SubmittedBucket): MemberFault | undefined {
@@ -59,7 +57,7 @@ function validateRegionPartition({ region, otherServer, partition = 'aws' }: Sub
   };
 }
 
-function validateKeyAccountAndRegion({ kmsKey, account, region }: SubmittedBucket): MemberFault | undefined {
+function validateKeyLocation({ kmsKey, account, region }: SubmittedBucket): MemberFault | undefined {
   if (kmsKey === undefined) return undefined;
   const key = KEY_ARN.exec(kmsKey)?.groups;
   return key?.['account'] === account && key['region'] === region

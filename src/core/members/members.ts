@@ -296,7 +296,7 @@ const WEEK_MS = 7 * 86_400_000;
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isDestinationCheckDue = (member: Member, now: Date): boolean =>
   needsDestinationCheck(member) ||
-  (isDeliveryDue(member, now) && member.check !== null && isOlderThanWeekOrInFuture(new Date(member.check.at), now));
+  (isDeliveryDue(member, now) && member.check !== null && isStaleDate(new Date(member.check.at), now));
 
-const isOlderThanWeekOrInFuture = (date: Date, now: Date): boolean =>
+const isStaleDate = (date: Date, now: Date): boolean =>
   now.getTime() - date.getTime() >= WEEK_MS || isInFuture(date, now);

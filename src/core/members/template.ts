@@ -60,7 +60,7 @@ export function parseAccountRegionalName(bucket: string): (AwsLocation & { reado
     : { prefix, account, region };
 }
 
-export function parseKeyAccountAndRegion(arn: string): AwsLocation | undefined {
+export function parseKeyLocation(arn: string): AwsLocation | undefined {
   const { region, account } = KEY_ARN.exec(arn)?.groups ?? {};
   return account === undefined || region === undefined ? undefined : { account, region };
 }

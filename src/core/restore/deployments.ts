@@ -36,29 +36,29 @@ interface DeploymentContext {
  * Builds the commands to run before and after a restore, in order. None changes the working directory. For an unknown
  * deployment they are shell comments with manual instructions.
  */
-export function buildStopAndStartCommands(
+export function buildDeploymentSteps(
   deployment: Deployment | undefined,
   deploymentContext: DeploymentContext = {},
 ): DeploymentSteps {
-  const { kind, stop, start } = buildNodeStopAndStartSteps(deployment, deploymentContext);
-  const backups = buildPauseAndResumeBackupSteps(deploymentContext.backups);
+  const { kind, stop, start } = buildNodeSteps(deployment, deploymentContext);
+  const backups = buildBackupPauseSteps(deploymentContext.backups);
   const { before = [], after = [] } = deploymentContext.aroundStart ?? {};
   return { kind, stop: [backups.stop, ...stop], start: [...before, ...start, ...after, ...backups.start] };
 }
 
-function buildNodeStopAndStartSteps(
+function buildNodeSteps(
   deployment: Deployment | undefined,
   { environment, steps }: DeploymentContext,
 ): DeploymentSteps {
   if (deployment === undefined) return { ...unknownDeployment, ...steps };
   return 'compose' in deployment
-    ? buildComposeStopAndStartSteps(deployment.compose, environment ?? {})
-    : buildKubernetesStopAndStartSteps(deployment.kubernetes);
+    ? buildComposeSteps(deployment.compose, environment ?? {})
+    : buildKubernetesSteps(deployment.kubernetes);
 }
 
 const STOP_WHY = 'a newer backup would make this plan outdated';
 
-function buildPauseAndResumeBackupSteps(backups: DeploymentContext['backups']): {
+function buildBackupPauseSteps(backups: DeploymentContext['backups']): {
   readonly stop: Command;
   readonly start: Command[];
 } {
@@ -93,7 +93,7 @@ function buildPauseAndResumeBackupSteps(backups: DeploymentContext['backups']): 
 /** Seconds to wait for PostgreSQL, as in Splice's healthcheck. */
 const POSTGRES_WAIT_SECONDS = 60;
 
-function buildComposeStopAndStartSteps(
+function buildComposeSteps(
   node: Extract<Deployment, { compose: unknown }>['compose'],
   environment: Readonly<Record<string, string>>,
 ): DeploymentSteps {
@@ -127,9 +127,7 @@ function buildComposeStopAndStartSteps(
   };
 }
 
-function buildKubernetesStopAndStartSteps(
-  node: Extract<Deployment, { kubernetes: unknown }>['kubernetes'],
-): DeploymentSteps {
+function buildKubernetesSteps(node: Extract<Deployment, { kubernetes: unknown }>['kubernetes']): DeploymentSteps {
   const context = node.context === undefined ? '' : ` --context ${quoteShellArg(node.context)}`;
   const kubectl = `kubectl${context} -n ${quoteShellArg(node.namespace)}`;
   const all = node.deployments.map((name) => quoteShellArg(`deployment/${name}`)).join(' ');

@@ -1,5 +1,5 @@
 import type { Digest } from '../canonical.ts';
-import { buildStagingAndOldDatabaseNames } from './plan.ts';
+import { buildSwapNames } from './plan.ts';
 import { type ListedDatabase, parseRestoreMark, type RestoreMark } from './state.ts';
 
 /** A database that a restore left on a node's server, and that the node does not use. */
@@ -78,9 +78,7 @@ function findRestoreThatLeftDatabase(
   const mark = parseRestoreMark(comment);
   // Node names contain no regular expression metacharacters, so they need no escaping.
   const [bare, seq] = new RegExp(`^.*_${node}-(\\d+)(?=(?:\\.\\d+)?$)`, 's').exec(name) ?? [];
-  const stagingNames = open.map((database) =>
-    buildStagingAndOldDatabaseNames(database, { node, seq: Number(seq) }, digest),
-  );
+  const stagingNames = open.map((database) => buildSwapNames(database, { node, seq: Number(seq) }, digest));
   const hasRestoreName = stagingNames.some(({ beside, keptAs }) => bare === beside || bare === keptAs);
   if (!hasRestoreName && (mark === undefined || !manifests.has(mark.manifest))) return undefined;
   // Earlier versions left no mark on old databases, so the name decides.

@@ -40,7 +40,7 @@ export function computeRestorePointOffsetsByServer(
 }
 
 /** Expands the lost components to all that must be restored too: their readers, and all on the same servers. */
-export function expandToReadersAndSharedServers(
+export function expandLostComponents(
   lost: ReadonlySet<string>,
   serverByComponent: ReadonlyMap<string, string>,
   expandToReaders: (lost: ReadonlySet<string>) => ReadonlySet<string>,
@@ -49,5 +49,5 @@ export function expandToReadersAndSharedServers(
   const more = expandToReaders(
     new Set([...lost, ...[...serverByComponent].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]),
   );
-  return more.size === lost.size ? lost : expandToReadersAndSharedServers(more, serverByComponent, expandToReaders);
+  return more.size === lost.size ? lost : expandLostComponents(more, serverByComponent, expandToReaders);
 }

@@ -249,7 +249,7 @@ function buildTarget(plannedTarget: PlannedTarget, set: Manifest, { targets, dig
   }
   const { server, database, volume } = plannedTarget;
   if (volume !== undefined) return { kind: 'volume', snapshot: volume, server, database };
-  return { kind: 'database', server, database, ...buildStagingAndOldDatabaseNames(database, set, digest) };
+  return { kind: 'database', server, database, ...buildSwapNames(database, set, digest) };
 }
 
 type Part = Manifest['components'][number];
@@ -314,7 +314,7 @@ export const PartialRestore = defineError('PartialRestore', 'refused', (restored
  * Names for a restored and an old database: `<db>_<node>-<seq>` and `<db>_before_<node>-<seq>`. If one would be too
  * long, the database's part is cut and followed by `~` and 8 digits of its SHA-256.
  */
-export function buildStagingAndOldDatabaseNames(
+export function buildSwapNames(
   database: string,
   set: { readonly node: string; readonly seq: number },
   digest: Digest,

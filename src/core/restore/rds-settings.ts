@@ -22,7 +22,7 @@ export function selectRequestableStorageSettings({ settings, allocatedGibibytes 
 }
 
 /** Describes the storage and log export settings that a restore requests. Empty if it requests none. */
-export function describeRequestedStorageAndLogExports(snapshot: SnapshotReference): string[] {
+export function describeRequestedSettings(snapshot: SnapshotReference): string[] {
   const { storageType, iops, storageThroughput } = selectRequestableStorageSettings(snapshot);
   const { logExports = [] } = snapshot.settings;
   return [

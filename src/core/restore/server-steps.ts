@@ -3,7 +3,7 @@ import { quoteShellArg, quoteShellPath } from '../shell-quote.ts';
 import type { Command } from './plan.ts';
 
 /** The base backup that a server's recovery begins with, and where it stops. */
-export interface Recovery {
+export interface ServerRecovery {
   /** The number of pgBackRest's repository, and the label of the backup in it. */
   readonly repo: number;
   readonly backup: string;
@@ -18,7 +18,7 @@ export interface SelfHostedServer {
   readonly stanza: string;
   /** The server's current data directory. */
   readonly data: string;
-  readonly recovery: Recovery;
+  readonly recovery: ServerRecovery;
   /** A WAL file that is missing from the archive. No later time can be restored. */
   readonly missing?: string | undefined;
 }
@@ -107,7 +107,7 @@ export function buildPgBackRestRestoreSteps({ stanza, data, recovery, parts, at 
 
 /** The options of `pgbackrest restore`, and the setting that it writes for them. */
 function buildRecoveryTargetOptions(
-  { stop }: Recovery,
+  { stop }: ServerRecovery,
   time: string,
 ): { readonly options: string; readonly setting: string } {
   if (stop === 'immediate') return { options: '--type=immediate', setting: 'recovery_target' };

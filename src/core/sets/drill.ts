@@ -41,7 +41,7 @@ export type CopyDrillRecord = z.infer<typeof CopyDrillRecord>;
 type Step = DrillRecord['steps'][number];
 
 /** The step that decides how a drill has ended: the first that failed, else the first that is unknown, else the last one. */
-export const findFirstWorstOrLastStep = (steps: readonly Step[]): Step | undefined =>
+export const findDecidingStep = (steps: readonly Step[]): Step | undefined =>
   steps.find(({ outcome }) => outcome === 'failed') ??
   steps.find(({ outcome }) => outcome === 'unknown') ??
   steps.at(-1);

@@ -35,7 +35,7 @@ export interface RetentionGuards {
 }
 
 /** The decision about a set, with all reasons. */
-export interface Retained<S extends RetainableSet = RetainableSet> {
+export interface KeptSet<S extends RetainableSet = RetainableSet> {
   readonly set: S;
   readonly keep: boolean;
   readonly reasons: readonly string[];
@@ -49,7 +49,7 @@ export function decideRetention<S extends RetainableSet>(
   policy: RetentionPolicy,
   now: Date,
   guards: RetentionGuards,
-): Retained<S>[] {
+): KeptSet<S>[] {
   const newestFirst = sets.toSorted((a, b) => b.seq - a.seq);
   const reasons = new Map(newestFirst.map((set) => [set, [] as string[]]));
   const addKeepReason = (set: S, reason: string) => reasons.get(set)?.push(reason);

@@ -53,7 +53,7 @@ export function sortIntoWaves<Name extends string>(
   const predecessors = new Map(
     components.map(({ component, role }) => [component, filterByRoles(earlierRoles.get(role))]),
   );
-  assertNoReplicaOrDuplicateSources(components);
+  assertSourcesUsable(components);
   const plan = {
     waves: sortTopologicallyIntoLayers(predecessors),
     predecessors: mapToRecord(predecessors, (earlier) => earlier),
@@ -138,7 +138,7 @@ function assertKnownRoles(components: readonly CaptureComponent[], { roles, orde
   for (const role of order.flat()) if (!known.includes(role)) throw new UnknownComponent('the order', role, known);
 }
 
-function assertNoReplicaOrDuplicateSources(components: readonly CaptureComponent[]): void {
+function assertSourcesUsable(components: readonly CaptureComponent[]): void {
   for (const [i, one] of components.entries()) {
     if (one.source?.kind === 'instance' && one.source.replica) throw new ReplicaSource(one.component, one.source);
     for (const other of components.slice(0, i)) assertDistinctSources(other, one);

@@ -6,7 +6,7 @@ import type { Reason } from '../../core/sets/manifest.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { backUpChain, type ChainBackup } from './chain/backup.ts';
+import { backUpChain, type ChainBackupOutcome } from './chain/backup.ts';
 import {
   backUpSetNode,
   backUpSetNodeLocally,
@@ -28,7 +28,7 @@ export interface NodeBackupRequest extends CaptureOptions {
 /** For a chain with private payloads, `status` covers both the blocks and the payloads. */
 export type NodeBackup = { readonly status: SetBackupStatus } & (
   | { readonly kind: 'set'; readonly set: SetBackup }
-  | { readonly kind: 'chain'; readonly chain: ChainBackup; readonly payloads?: SetBackup }
+  | { readonly kind: 'chain'; readonly chain: ChainBackupOutcome; readonly payloads?: SetBackup }
 );
 
 /**
@@ -36,13 +36,13 @@ export type NodeBackup = { readonly status: SetBackupStatus } & (
  * sealed. Rejects with the error that ended the run, or with `SlotRunning` if another run holds the slot.
  */
 export async function backUpNode(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
-  const backup = await backUpSetsAndChain(ctx, request);
+  const backup = await runNodeBackup(ctx, request);
   // A deployment's operators may start a backup without permission to sign or write.
   if (ctx.config.aws === undefined && backup.status !== 'ALREADY_SEALED') await storeConfigOrWarn(ctx);
   return backup;
 }
 
-async function backUpSetsAndChain(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
+async function runNodeBackup(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
   const run = { slot: request.slot ?? toSlot(ctx.clock.now()), reason: request.reason };
   const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isChainNode(node)) {

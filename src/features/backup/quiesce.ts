@@ -71,7 +71,7 @@ export function createOneTimeQuiesceIfConfigured(
     );
   };
   let quiet: ReturnType<Quiesce> | undefined;
-  const stopWritersAndSnapshot = async (order: CaptureOrder, control: CaptureControl) => {
+  const snapshotWhileStopped = async (order: CaptureOrder, control: CaptureControl) => {
     const databases = await resolveDatabasesInCaptureOrder(ctx, prepared);
     await ports.beforeStop?.(WRITERS);
     const target = { node: order.node, component: WRITERS };
@@ -89,7 +89,7 @@ export function createOneTimeQuiesceIfConfigured(
     });
   };
   return (order, control) => {
-    quiet ??= stopWritersAndSnapshot(order, control);
+    quiet ??= snapshotWhileStopped(order, control);
     return quiet;
   };
 }

@@ -10,7 +10,7 @@ import {
 import { tryParseJson } from '../../core/json.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
-import { readErrorKindAndRemedy } from './aws/error-docs.ts';
+import { lookUpError } from './aws/error-docs.ts';
 
 /** The pause between polls starts short, to show a refusal at once, and grows because of the service's rate limits. */
 const POLL_MS = { first: 200, max: 3_000 };
@@ -90,7 +90,7 @@ async function getOutputOrThrowFailure(
   if (error === undefined) {
     throw new ExecutionAborted(`${id} was ${status} before ${messages.unfinished}`, messages.afterStop);
   }
-  const { kind, remedy } = await readErrorKindAndRemedy(error.name);
+  const { kind, remedy } = await lookUpError(error.name);
   const seeHistory = `See the execution's history: aws stepfunctions get-execution-history --execution-arn ${id}`;
   throw new FailedOnAws(error.name, kind, parseCauseMessage(error.cause), remedy ?? seeHistory);
 }

@@ -30,7 +30,7 @@ export function listDeployedSourceAddresses(config: Config, node: SetNode): Addr
 }
 
 /** Lists the deployed addresses and those of the databases that this machine dumps. */
-export function listLocalAndDeployedSourceAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
+export function listAllSourceAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
   const dumped = [...databases].map(
     ([component, source]) => [component, formatSourceWithoutCredentials(source)] as const,
   );

@@ -20,7 +20,7 @@ import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
@@ -101,7 +101,7 @@ export function createCheckRunner(
       network,
       now,
       lookupProtocol: getProtocol,
-      readTrust: async () => loadPinnedAndEndorsedKeys(vault, await readKeysIfAny(base, ctx, options)),
+      readTrust: async () => resolveTrustedKeys(vault, await readKeysIfAny(base, ctx, options)),
       readChainState: reads.readChainState,
       verifySnapshots: createSnapshotExistenceVerifier(base),
       ...(live && { readLivePositions: live.readPositions }),

@@ -11,9 +11,9 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/errors.ts';
-import { type FoundEnd, findAgreedEndAndOrphanedRecords, RECONNECT_REMEDY } from '../../vault/chain/find-end.ts';
+import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '../../vault/chain/find-end.ts';
 import { describeDissentingValidators } from '../backup/chain/run-warnings.ts';
-import { openConfiguredChain, openMonitorAndValidatorClients } from '../backup/chain/source.ts';
+import { openChainClients, openConfiguredChain } from '../backup/chain/source.ts';
 import type { Check, CheckContext } from './check.ts';
 import { checkGenesis } from './genesis.ts';
 
@@ -37,7 +37,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   const { vault, signal } = ctx;
   const { name } = node;
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
-  const { monitor, validators } = await openMonitorAndValidatorClients(ctx, node, onWarning);
+  const { monitor, validators } = await openChainClients(ctx, node, onWarning);
   const findings: CheckFinding[] = [];
   const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
     for (const finding of await catchErrorAsFinding(find)) {
@@ -53,15 +53,14 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
     head = await monitor.fetchHead(signal);
     return [toOkFinding(`${name}: ${monitor.name} is at block ${head}`)];
   });
-  for (const each of validators)
-    await addFindings(() => checkValidatorGenesisAndLag(name, each, { genesis, height: head }, signal));
+  for (const each of validators) await addFindings(() => checkValidator(name, each, { genesis, height: head }, signal));
   // Without the monitor nothing else can be checked.
   if (head === undefined) return findings;
   const height = head;
   let found: FoundEnd | undefined;
   await addFindings(async () => {
     const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
-    found = await findAgreedEndAndOrphanedRecords(vault, name, source, signal, ctx.reads.readChainState(name));
+    found = await findCanonicalEnd(vault, name, source, signal, ctx.reads.readChainState(name));
     return evaluateValidatorAgreement(name, found, height);
   });
   await addFindings(async () => [
@@ -70,7 +69,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   return [...findings, ...(await checkGenesis(ctx, node, monitor))];
 }
 
-async function checkValidatorGenesisAndLag(
+async function checkValidator(
   name: string,
   validator: ChainNode,
   monitor: { readonly genesis: string | undefined; readonly height: number | undefined },

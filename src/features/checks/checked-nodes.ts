@@ -14,7 +14,7 @@ import type { SetNode } from '../../protocols/node-schema.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
-import { listDeployedSourceAddresses, listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
+import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat } from '../shared/schedules.ts';
 import type { LiveNodes } from './live-nodes.ts';
@@ -41,7 +41,7 @@ export async function listConfiguredCheckedNodes(
   const readSources = async (node: SetNode) => {
     // The `config` check reports why the addresses are not known.
     const prepared = await live?.prepare(node).catch(() => undefined);
-    return prepared ? listLocalAndDeployedSourceAddresses(config, prepared) : listDeployedSourceAddresses(config, node);
+    return prepared ? listAllSourceAddresses(config, prepared) : listDeployedSourceAddresses(config, node);
   };
   return [...config.nodes, ...listChainCompanionNodes(config)].map((node): CheckedNode => {
     const { name } = node;

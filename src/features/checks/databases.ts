@@ -94,7 +94,7 @@ async function checkDatabase(
       ...(outgrown === undefined ? [] : [toWarnFinding(outgrown, OUTGROWN_REMEDY)]),
       toPositionFinding(part.component, reading),
       ...checkRemoteTlsVerification(part.component, source),
-      ...(await checkDumpAndRestorePermissions(part.component, source, restoreSource, { environment })),
+      ...(await checkPermissions(part.component, source, restoreSource, { environment })),
     ];
   } finally {
     await snapshot.close();
@@ -115,7 +115,7 @@ function toPositionFinding(component: string, reading: Reading): CheckFinding {
 }
 
 /** Reports the permissions that are missing for a dump or a restore. */
-async function checkDumpAndRestorePermissions(
+async function checkPermissions(
   component: string,
   source: PostgresSource,
   restoreSource: PostgresSource,

@@ -25,7 +25,7 @@ export const documentsCheck: Check = {
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     for (const node of ctx.setNodes) {
-      findings.push(...(await catchErrorAsFinding(() => checkNewestSetManifestAndAge(ctx, node))));
+      findings.push(...(await catchErrorAsFinding(() => checkNewestSet(ctx, node))));
       findings.push(...(await checkDamagedDocuments(ctx, node.name)));
     }
     for (const { name } of listChainCompanionNodes({ nodes: ctx.chains }))
@@ -36,7 +36,7 @@ export const documentsCheck: Check = {
   },
 };
 
-async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node: SetNode): Promise<CheckFinding[]> {
+async function checkNewestSet({ vault, clock }: CheckContext, node: SetNode): Promise<CheckFinding[]> {
   const { name } = node;
   const head = await readHeadManifest(vault, SETS, name);
   if (head === undefined) return [toOkFinding(`${name}: no backup yet`)];
@@ -53,7 +53,7 @@ async function checkNewestSetManifestAndAge({ vault, clock }: CheckContext, node
 async function checkDamagedDocuments({ vault, reads }: CheckContext, node: string): Promise<CheckFinding[]> {
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
   const { damaged } = await reads.readNodeStatus(node);
-  // Skips damage to the newest manifest, which `checkNewestSetManifestAndAge` reports.
+  // Skips damage to the newest manifest, which `checkNewestSet` reports.
   return damaged.filter(({ about }) => about !== head).map(toDamageFinding);
 }
 

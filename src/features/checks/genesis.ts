@@ -17,11 +17,7 @@ import {
   findUnsupportedConsensusProblem,
 } from '../../protocols/ethereum/restore/genesis-check.ts';
 import { describeGenesisFormError } from '../../protocols/ethereum/seals/consensus.ts';
-import {
-  compareGenesisWithNodeRules,
-  listMonitorAndValidatorNodes,
-  USE_CURRENT_GENESIS,
-} from '../restore/chain-survey.ts';
+import { compareGenesisWithNodeRules, listNamedNodes, USE_CURRENT_GENESIS } from '../restore/chain-survey.ts';
 import type { CheckContext } from './check.ts';
 
 const KEEP_GENESIS_REMEDY =
@@ -61,7 +57,7 @@ export async function checkGenesis(
         return [toGenesisFileFailure(`belongs to another network: ${differing.join(', ')} differ from block 0`)];
     }
     const { compared: comparedNodeCount, problem } = await compareGenesisWithNodeRules(
-      listMonitorAndValidatorNodes(ctx, node, signal),
+      listNamedNodes(ctx, node, signal),
       genesis,
     );
     if (problem !== undefined) return [{ ...toGenesisFileFailure(problem), remedy: USE_CURRENT_GENESIS }];

@@ -12,7 +12,7 @@ import {
   withDatabaseSnapshot,
 } from '../restore/plan/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
 
 /** What several checks ask of the running nodes. Each answer has a time limit, and is shared. */
 export interface LiveNodes {
@@ -26,7 +26,7 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
   const cache = createCache(ctx.clock);
   const prepare = (node: SetNode) =>
     cache.read(`prepare ${node.name}`, REUSE, () =>
-      withTimeLimit(timeoutSeconds, ctx.signal, () => prepareNodeDatabasesAndOrder(ctx, node)),
+      withTimeLimit(timeoutSeconds, ctx.signal, () => prepareSetNode(ctx, node)),
     );
   const read = () => readLivePositions(ctx, prepare, timeoutSeconds);
   return { prepare, readPositions: () => cache.read('positions', { ...REUSE, maxAgeMs: REUSE.failureMs }, read) };

@@ -72,7 +72,7 @@ async function queryPostgresReplication(
   const findings: CheckFinding[] = [];
   for (const [component, source] of prepared.databases) {
     try {
-      const { primary, cost } = await queryPrimaryAndCommitLatency(source, environment, shouldMeasureCommits);
+      const { primary, cost } = await inspectPrimary(source, environment, shouldMeasureCommits);
       const part = buildComponentReplication(prepared, component, detectReplicationMode(primary), primary.server);
       parts.push(part);
       if (cost !== undefined) findings.push(toCommitLatencyFinding(part.id, cost));
@@ -133,11 +133,7 @@ const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>
 const declaresReplication = ({ components }: SetNode): boolean =>
   Object.values(components).some(({ replication }) => replication !== undefined);
 
-async function queryPrimaryAndCommitLatency(
-  source: PostgresSource,
-  environment: Environment,
-  shouldMeasureCommits: boolean,
-) {
+async function inspectPrimary(source: PostgresSource, environment: Environment, shouldMeasureCommits: boolean) {
   const connection = parseConnection(source);
   const session = await openSession(connection, { environment });
   try {

@@ -4,13 +4,13 @@ import { formatSetId } from '../../core/names.ts';
 import { readMember } from '../../vault/members/members.ts';
 import { backUpNode, type NodeBackup } from '../backup/back-up-node.ts';
 import { setChainSchedule } from '../backup/chain/schedules.ts';
-import { type AddMemberRequest, registerAndCheckMember } from '../members/add.ts';
+import { type AddMemberRequest, addCheckedMember } from '../members/add.ts';
 import { testMemberDestinations } from '../members/check.ts';
-import { type DeliverResult, deliverToMembers } from '../members/deliver.ts';
+import { type DeliverResult, runDelivery } from '../members/deliver.ts';
 import { hasPassedCheck, type MemberResult } from '../members/member-result.ts';
 import { resumeMemberIfCheckPasses } from '../members/resume.ts';
 import { suspendMember } from '../members/update.ts';
-import { backUpAndTestRestore, type RestoreTestResult } from '../restore/drill/keyless-test.ts';
+import { type RestoreTestResult, testFreshBackup } from '../restore/drill/keyless-test.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type VerifyResult, verifyBackups } from '../verify/verify-backups.ts';
@@ -28,9 +28,7 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
     backup: ({ node }) =>
       createTask(`Back up ${node}`, async (ctx) => describeBackup(await backUpNode(ctx, { node, reason: 'manual' }))),
     'restore-test': ({ node }) =>
-      createTask(`Test a restore of ${node}`, async (ctx) =>
-        describeRestoreTest(await backUpAndTestRestore(ctx, { node })),
-      ),
+      createTask(`Test a restore of ${node}`, async (ctx) => describeRestoreTest(await testFreshBackup(ctx, { node }))),
     schedule: (request) =>
       createTask(`Schedule ${request.node}`, async (ctx) => {
         const { enabled, timesADay } = await setChainSchedule(ctx, request);
@@ -41,7 +39,7 @@ export function createOperatorActions(base: Context): ConsoleSource['actions'] {
       }),
     deliver: ({ member }) =>
       createTask(`Deliver to ${member ?? 'all members'}`, async (ctx) =>
-        describeDelivery(await deliverToMembers(ctx, member === undefined ? {} : { member })),
+        describeDelivery(await runDelivery(ctx, member === undefined ? {} : { member })),
       ),
     'add-member': ({ kind: _kind, ...request }) =>
       createTask(`Add ${request.member}`, (ctx) => addMember(ctx, request)),
@@ -71,14 +69,14 @@ async function addMember(ctx: Context, request: AddMemberRequest): Promise<Outco
     const remedy = `To change its destination, run \`${ctx.formatCommand(['members', 'add', known.member])}\` with the new one.`;
     throw new UsageError(`${known.member} is a member already`, remedy);
   }
-  const { status, member } = await registerAndCheckMember(ctx, { ...request, deliver: true });
+  const { status, member } = await addCheckedMember(ctx, { ...request, deliver: true });
   if (status === 'CHECK_ASKED') return succeed('Added. The check and the first delivery were started on AWS');
   if (!hasPassedCheck(member)) {
     const details = (member.check?.faults ?? []).map(formatFault);
     return { severity: 'fail', message: 'Registered, but the destination failed the check', details };
   }
   ctx.report({ type: 'progress', message: 'The destination passed the check. Delivering' });
-  return describeDelivery(await deliverToMembers(ctx, { member: member.member }));
+  return describeDelivery(await runDelivery(ctx, { member: member.member }));
 }
 
 /** Verifies one backup, or else each node's newest and all chains. */

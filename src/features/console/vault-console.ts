@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { createOperatorActions, createVerifyTask } from './actions.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
@@ -68,7 +68,7 @@ function createVaultSource(
 
   const readInventory = async () => {
     const [known, keys] = await Promise.all([listKnownNodes(vault, configured), ctx.readTrustedKeys().catch(() => [])]);
-    return { known, trust: await loadPinnedAndEndorsedKeys(vault, keys) };
+    return { known, trust: await resolveTrustedKeys(vault, keys) };
   };
   const readActivity = async () => {
     const condition = await readVaultCondition(vault);

@@ -6,7 +6,7 @@ import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readManifest, requireSetBySelector, type StoredManifest } from '../../vault/manifests.ts';
 import { findPreviousSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { createSlotRunningError } from '../backup/run-backup.ts';
 import { DeploymentOutdated } from '../backup/source-addresses.ts';
@@ -14,7 +14,7 @@ import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
-import { type RotationCheck, syncAndVerifyRotationSet } from './check-rotation.ts';
+import { type RotationCheck, secureRotationSet } from './check-rotation.ts';
 import { type CurrentKeys, readCurrentKeys } from './current-keys.ts';
 import { findNodeHoldingKey } from './find-key.ts';
 
@@ -56,7 +56,7 @@ export async function beginRotation(ctx: Context, request: BeginRotationRequest)
   const { manifest } = await requireSetBySelector(vault, slot, node.name);
   await warnIfKeyMayNotBeNew(ctx, vault, manifest, key);
   // Reads the keys again: another one may have appeared during the backup.
-  return { key, check: await syncAndVerifyRotationSet(ctx, node, manifest, await readCurrentKeys(ctx, node)) };
+  return { key, check: await secureRotationSet(ctx, node, manifest, await readCurrentKeys(ctx, node)) };
 }
 
 /** Records the keys in RDS before the run takes its snapshots. A failure is only a warning: the set is still useful. */
@@ -106,11 +106,7 @@ async function findReasonKeyMayNotBeNew(ctx: Context, vault: Vault, { value }: S
   if (before !== undefined && held.includes(fingerprint))
     return `${fingerprint} is not new: ${formatSetId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
   if (held.length > 0) return undefined;
-  const seen = await findPreviousSeenKeys(
-    vault,
-    await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys()),
-    value,
-  );
+  const seen = await findPreviousSeenKeys(vault, await resolveTrustedKeys(vault, await ctx.readTrustedKeys()), value);
   if (seen !== undefined && Object.values(seen.keys).flat().includes(fingerprint))
     return `${fingerprint} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
   return `it is not known whether ${fingerprint} is new: no backup ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;

@@ -10,7 +10,7 @@ import { getProtocol } from '../../protocols/registry.ts';
 import { copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
 import { readSeenKeysIfTrusted } from '../../vault/rotation/seen-keys.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { verifyVault } from '../../vault/verify/verify.ts';
 import type { Context } from '../shared/context.ts';
 import { withRecording } from '../shared/recording.ts';
@@ -36,7 +36,7 @@ export interface RotationCheck {
  * Copies a set to the second vault, verifies it in each vault, and compares its keys with the node's current ones.
  * A snapshot counts as having the keys that were recorded just before it was taken.
  */
-export async function syncAndVerifyRotationSet(
+export async function secureRotationSet(
   ctx: Context,
   node: SetNode,
   set: StoredManifest,
@@ -52,7 +52,7 @@ export async function syncAndVerifyRotationSet(
     ...(await checkRdsSnapshots(vault, node, set)),
     ...(await checkVolumeSnapshotsExist(ctx, set)),
   ];
-  const second = await openAndSyncSecondVault(ctx, node, vault);
+  const second = await openUpdatedSecondVault(ctx, node, vault);
   const problem = await verifySetBytes(ctx, vault, set);
   const verifiedIn = problem === undefined ? [vault.url] : [];
   if (problem !== undefined) blockers.push(problem);
@@ -82,7 +82,7 @@ async function readSetFactsWithRdsKeys(ctx: Context, { value }: StoredManifest, 
   // Only backups made for a key rotation (`pre-revoke`) have a record of which keys the RDS databases held.
   if (inRds.length === 0 || value.reason !== 'pre-revoke') return value.facts;
   const vault = await ctx.openVault();
-  const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+  const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
   const seen = await readSeenKeysIfTrusted(vault, trust, value);
   return addSeenKeysToFacts(value.facts, seen?.keys ?? {});
 }
@@ -141,7 +141,7 @@ interface SecondVault {
 }
 
 /** Opens the second vault, and copies what is missing there. On AWS a workflow does the copying. */
-async function openAndSyncSecondVault(ctx: Context, node: SetNode, vault: Vault): Promise<SecondVault | undefined> {
+async function openUpdatedSecondVault(ctx: Context, node: SetNode, vault: Vault): Promise<SecondVault | undefined> {
   const { secondVault: location } = ctx.config;
   if (location === undefined) return undefined;
   if (runsOnAws(ctx.config, node) && isSecondVaultCopiedOnAws(ctx.config)) {

@@ -4,7 +4,7 @@ import type { Inventory } from '../../core/rotation/inventory.ts';
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { queryInventory } from '../../protocols/canton/inventory.ts';
-import { KEY_QUERIES, readPrivateAndKmsKeyIds } from '../../protocols/canton/keys.ts';
+import { KEY_QUERIES, readPrivateKeyIds } from '../../protocols/canton/keys.ts';
 import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import {
   type ConfiguredPart,
@@ -12,7 +12,7 @@ import {
   withDatabaseSnapshot,
 } from '../restore/plan/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../shared/rds-database.ts';
 
 /** A component in RDS whose keys cannot be read from here. */
@@ -37,11 +37,11 @@ export async function readCurrentKeys(ctx: Context, node: SetNode): Promise<Curr
   const readSourceKeys = async (source: PostgresSource) =>
     withDatabaseSnapshot(source, ctx.childEnv, async (query) => {
       // Unclear keys are an error here, and not left out as in an inventory.
-      const keys = readPrivateAndKmsKeyIds(await query(KEY_QUERIES));
+      const keys = readPrivateKeyIds(await query(KEY_QUERIES));
       return keys && { ...(await queryInventory(query)), ...keys };
     });
   const keys = new Map<string, NodeKeys>();
-  for (const [component, source] of (await prepareNodeDatabasesAndOrder(ctx, node)).databases) {
+  for (const [component, source] of (await prepareSetNode(ctx, node)).databases) {
     const found = await readSourceKeys(source);
     if (found !== undefined) keys.set(component, found);
   }

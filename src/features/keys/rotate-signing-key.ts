@@ -35,10 +35,7 @@ export interface SigningKeyResult {
 }
 
 /** Creates the next signing key, and lets both keys endorse each other. Repeatable. Does not change the config. */
-export async function createAndEndorseNextSigningKey(
-  ctx: Context,
-  request: SigningKeyRequest,
-): Promise<SigningKeyResult> {
+export async function createNextSigningKey(ctx: Context, request: SigningKeyRequest): Promise<SigningKeyResult> {
   const vault = await openWritableVault(ctx.config.vault, ctx);
   const current = await openCurrentSigner(ctx, vault);
   const next = await openOrCreateNextKey(ctx, request);
@@ -80,7 +77,7 @@ async function openOrCreateNextKey(
     if (!(error instanceof KeyFileUnusable)) throw error;
     if (getErrorCode(error.cause) === 'EEXIST') return;
     const remedy = getWriteRemedy(error.cause, 'Create its folder, or name another file with --key-file.');
-    throw new UsageError(`the next signing key cannot be written to ${file}`, remedy, { cause: error.cause });
+    throw new KeyFileUnusable(file, 'it cannot be written', { cause: error.cause }, remedy);
   });
   return { signer: await createKeyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
 }

@@ -5,7 +5,7 @@ import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { type RotationCheck, syncAndVerifyRotationSet } from './check-rotation.ts';
+import { type RotationCheck, secureRotationSet } from './check-rotation.ts';
 import { readCurrentKeys } from './current-keys.ts';
 
 export interface RotationStatusRequest {
@@ -26,7 +26,7 @@ export async function recheckNewestRotationSet(ctx: Context, request: RotationSt
   const set = await findNewestRotationSet(await ctx.openVault(), node.name);
   return {
     node: node.name,
-    check: set && (await syncAndVerifyRotationSet(ctx, node, set, await readCurrentKeys(ctx, node))),
+    check: set && (await secureRotationSet(ctx, node, set, await readCurrentKeys(ctx, node))),
   };
 }
 

@@ -9,7 +9,7 @@ export interface DatabaseVars {
 }
 
 /** Undefined if the file is missing, is not a lightningd database, or has a journal that needs a rollback. */
-export function tryReadVersionAndNodeId(file: string): DatabaseVars | undefined {
+export function tryReadDatabaseVars(file: string): DatabaseVars | undefined {
   try {
     using database = new DatabaseSync(file, { readOnly: true });
     const select = database.prepare('SELECT * FROM vars WHERE name = ?');

@@ -49,7 +49,7 @@ export interface NewestState {
 }
 
 /** The result of the last check of the node's vault entries by `ledgerhold lightning ship`. */
-export interface VaultCheck {
+export interface LightningVaultCheck {
   readonly url: string;
   readonly checkedAt: string;
   /** The number of the newest entry at that time. */
@@ -104,5 +104,5 @@ export interface ReplicaStatus {
   /** Why nothing can be restored now, such as a rebuild that has failed. */
   readonly failure?: string | undefined;
   /** Undefined if nothing is shipped to a vault. */
-  readonly vault?: VaultCheck | undefined;
+  readonly vault?: LightningVaultCheck | undefined;
 }

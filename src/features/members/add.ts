@@ -22,7 +22,7 @@ export interface AddMemberRequest extends MemberDestinationOptions {
 }
 
 /** Registers or changes a member's destination and checks it. If only AWS can reach it, starts the check there. */
-export async function registerAndCheckMember(ctx: Context, request: AddMemberRequest): Promise<MemberResult> {
+export async function addCheckedMember(ctx: Context, request: AddMemberRequest): Promise<MemberResult> {
   const { member: id, deliver, again, chainFiles, ...options } = request;
   const registry = await openOrInitializeMemberRegistry(ctx);
   const reusesDestination = again === true && Object.keys(options).length === 0 && MemberId.safeParse(id).success;

@@ -26,7 +26,7 @@ export interface MemberChecks {
 /** Tests the members' destinations. Rejects if a member is named and cannot be reached. */
 export async function testMemberDestinations(ctx: Context, { member: id }: CheckMembersRequest): Promise<MemberChecks> {
   const registry = await openOrInitializeMemberRegistry(ctx);
-  const { members, unreadable } = await readNamedOrCurrentMembers(registry, id);
+  const { members, unreadable } = await selectMembersToCheck(registry, id);
   const registered = members.filter(({ destination }) => destination !== null);
   const deployed = await openAwsDeliveryIfDeployed(registry);
   const onAws = registered.filter((member) => deployed?.serves(member) === true);
@@ -46,7 +46,7 @@ export async function testMemberDestinations(ctx: Context, { member: id }: Check
   return { status: getOverallCheckStatus(result), ...result };
 }
 
-async function readNamedOrCurrentMembers(registry: OpenRegistry, memberId: string | undefined) {
+async function selectMembersToCheck(registry: OpenRegistry, memberId: string | undefined) {
   if (memberId !== undefined) return { members: [await requireMember(registry, memberId)], unreadable: [] };
   const { members, unreadable } = await readMembers(registry.vault);
   return { members: members.map(({ value }) => value).filter(({ state }) => state !== 'left'), unreadable };

@@ -39,7 +39,7 @@ interface DeliveryFinished extends LocalDelivery {
 export type DeliverResult = DeliveryStarted | DeliveryFinished;
 
 /** Delivers the chain files that the members' receipts do not list yet. */
-export async function deliverToMembers(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
+export async function runDelivery(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
   const registry = await openOrInitializeMemberRegistry(ctx);
   const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
   if (only !== undefined && isMemberDisabled(ctx.config, only)) {

@@ -31,7 +31,7 @@ export interface MemberReceipts {
 }
 
 /** Reads a member's signed delivery receipts and read-back proofs, oldest first. Rejects with `NotADocument`. */
-export async function readAndOptionallySaveReceipts(ctx: Context, request: ReceiptsRequest): Promise<MemberReceipts> {
+export async function fetchMemberReceipts(ctx: Context, request: ReceiptsRequest): Promise<MemberReceipts> {
   const registry = await openOrInitializeMemberRegistry(ctx);
   const { vault } = registry;
   const { member } = await requireMember(registry, request.member);
@@ -40,18 +40,15 @@ export async function readAndOptionallySaveReceipts(ctx: Context, request: Recei
   const proofs = await Array.fromAsync(readSignedDocuments(vault, PROOFS, member, { after: 0, last }));
   const folder = request.folder === undefined ? undefined : ctx.resolvePath(request.folder);
   if (folder !== undefined) {
-    await writeDocumentsAndSignatures(folder, receipts);
-    if (proofs.length > 0) await writeDocumentsAndSignatures(join(folder, 'proofs'), proofs);
+    await writeSignedDocuments(folder, receipts);
+    if (proofs.length > 0) await writeSignedDocuments(join(folder, 'proofs'), proofs);
   }
   const objects = receipts.reduce((sum, { value }) => sum + value.delivered.length, 0);
   return { member, receipts, proofs, objects, folder };
 }
 
 /** Writes each document and signature under its base name. Skips identical files. Rejects like `writeNewFile`. */
-async function writeDocumentsAndSignatures(
-  folder: string,
-  documents: readonly SignedDocument<unknown>[],
-): Promise<void> {
+async function writeSignedDocuments(folder: string, documents: readonly SignedDocument<unknown>[]): Promise<void> {
   await createFolderAndParents(folder).catch((cause: unknown) => {
     throw new FileNotWritten(`${folder} cannot be created`, 'Name another folder with --out.', { cause });
   });

@@ -69,7 +69,7 @@ export function resolveDestination(
     ...(endpoint && { endpoint }),
   };
   const { data, error } = MemberDestination.safeParse(candidate);
-  if (data?.kind === 'bucket') assertNotVaultBucketOrOtherPartition(ctx, data);
+  if (data?.kind === 'bucket') assertBucketAllowed(ctx, data);
   if (data !== undefined) return data;
   const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
   throw new UsageError(`the bucket of ${memberId} is not valid: ${issues}`, 'Correct the option or the config.');
@@ -85,7 +85,7 @@ function toStoreDestination({ config, path }: LoadedConfig, store: VaultLocation
 }
 
 /** Throws `UsageError` for a vault's own bucket, and for one in another AWS partition. The API refuses both, too. */
-function assertNotVaultBucketOrOtherPartition(
+function assertBucketAllowed(
   { config, secrets: { env } }: LoadedConfig,
   { bucket, region, endpoint }: BucketDestination,
 ): void {

@@ -1,6 +1,6 @@
 import { isChainNode } from '../../config/order.ts';
 import { isDeliveryDue, MANUAL_SUSPENSION_FAULT, type Member, type MemberAction } from '../../core/members/members.ts';
-import { listConfiguredAndStoredChains } from '../../vault/manifests.ts';
+import { listKnownChains } from '../../vault/manifests.ts';
 import { updateMember } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -40,7 +40,7 @@ export async function changeMemberSettings(ctx: Context, request: MemberSettings
 
 async function assertKnownChains({ vault, ctx }: OpenRegistry, chains: readonly string[]): Promise<void> {
   const configured = ctx.config.nodes.filter(isChainNode).map(({ name }) => name);
-  const known = await listConfiguredAndStoredChains(vault, configured);
+  const known = await listKnownChains(vault, configured);
   const unknown = chains.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   const remedy = known.length === 0 ? 'It has no chains yet: use --all-chains.' : `Choose from: ${known.join(', ')}.`;

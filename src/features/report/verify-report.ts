@@ -6,7 +6,7 @@ import { Report, type ReportDocument } from '../../core/report/report.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { loadPinnedAndEndorsedKeys, toFingerprint } from '../../vault/trust.ts';
+import { resolveTrustedKeys, toFingerprint } from '../../vault/trust.ts';
 import { MAX_REPORT_BYTES, REPORT_EXTENSIONS, verifyReportFiles } from '../../vault/verify/report-files.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
@@ -40,7 +40,7 @@ export async function verifyReportOffline(
 export async function verifyReportWithVault(ctx: VaultContext, file: string): Promise<VerifiedReport> {
   const vault = await ctx.openVault();
   const keys = await ctx.readTrustedKeys();
-  const trust = await loadPinnedAndEndorsedKeys(vault, keys);
+  const trust = await resolveTrustedKeys(vault, keys);
   const { document, findings } = await verifyReportAt(
     ctx,
     file,

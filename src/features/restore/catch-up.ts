@@ -11,9 +11,9 @@ import { carryOverForks } from '../../vault/catch-up/carry-over.ts';
 import { openMemberCopy } from '../../vault/catch-up/member-copy.ts';
 import { type CatchUpPlan, planCatchUp } from '../../vault/catch-up/plan.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { listConfiguredAndStoredChains } from '../../vault/manifests.ts';
+import { listKnownChains } from '../../vault/manifests.ts';
 import { readMembers } from '../../vault/members/members.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { createDestinationOpener } from '../members/open-destination.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -80,7 +80,7 @@ export async function catchUpVault(ctx: Context, request: CatchUpRequest): Promi
     const isOvertaken = !dryRun && outcomes.slice(index + 1).some(({ result }) => result.state === 'newer');
     if (error !== undefined && isOvertaken) outcomes[index] = await tryTakeCopy(job, target, copy);
   }
-  const trust = await loadPinnedAndEndorsedKeys(vault, job.publicKeys);
+  const trust = await resolveTrustedKeys(vault, job.publicKeys);
   const ownBackups = dryRun ? [] : await carryOverForks({ vault, trust, clock, signal, signer: await openSigner(ctx) });
   if (!dryRun && config.secondVault !== undefined) await moveSecondVaultOffOldBranch(job, vault, outcomes);
   const errors = outcomes.flatMap(({ error }) => error ?? []);
@@ -150,7 +150,7 @@ async function takeCopy(
     publicKeys,
     signal,
     network: config.network,
-    chains: await listConfiguredAndStoredChains(vault, configured),
+    chains: await listKnownChains(vault, configured),
     lookupProtocol: getProtocol,
     onVerified: createProgressReporter(ctx, 'verified'),
   });

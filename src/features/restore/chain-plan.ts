@@ -99,7 +99,7 @@ export async function planChainRestore(
     paths,
     networkGenesis,
     work: `${datadir}-work`,
-    getObjectLocation: createVaultKeyToPathOrUrlMapper(vault.url),
+    getObjectLocation: createObjectLocator(vault.url),
     getDownloadCommand,
   };
   const gethHazard = client === 'geth' ? await describeGethHazard(binary, genesis, ctx.childEnv) : undefined;
@@ -194,7 +194,7 @@ function listImportMethodHazards(method: ImportMethod | undefined): string[] {
 /** Describes why geth cannot run this genesis, if so. Queries its version only if that matters. */
 async function describeGethHazard(program: string, genesis: unknown, env: Environment): Promise<string | undefined> {
   const binary = needsPreMergeGeth(genesis)
-    ? await requireClientBinary(program, env).catch(ignoreClientMissingOrFailed)
+    ? await requireClientBinary(program, env).catch(ignoreClientError)
     : undefined;
   return describeGethIncompatibility(
     genesis,
@@ -203,7 +203,7 @@ async function describeGethHazard(program: string, genesis: unknown, env: Enviro
 }
 
 /** Swallows the error for a missing client or genesis: a plan does not need them. */
-function ignoreClientMissingOrFailed(error: unknown): undefined {
+function ignoreClientError(error: unknown): undefined {
   if (!(error instanceof ClientMissing || error instanceof ClientFailed)) throw error;
 }
 
@@ -243,7 +243,7 @@ const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFil
   end: end.number,
 });
 
-const createVaultKeyToPathOrUrlMapper = (vaultUrl: string) => (key: string) =>
+const createObjectLocator = (vaultUrl: string) => (key: string) =>
   vaultUrl.startsWith('file:')
     ? join(fileURLToPath(vaultUrl), key)
     : `${vaultUrl.replace(/\?.*$/, '').replace(/\/$/, '')}/${key}`;

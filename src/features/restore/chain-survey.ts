@@ -56,7 +56,7 @@ export function toNamedNode(cliOptionName: string, url: string, signal: AbortSig
   return { name, open: async () => openLiveNode({ name, url }, signal) };
 }
 
-export function listMonitorAndValidatorNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
+export function listNamedNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
   return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
     name: each.name,
     open: async () => openLiveNode(await resolveRpcAddressSecrets(ctx, each.name, each), signal),
@@ -103,7 +103,7 @@ export async function compareLiveNodesWithBackup(
     .map((path) => toNamedFile(path, backup));
   const candidates: Candidate[] = [
     ...userNamed,
-    ...(configured && config ? listMonitorAndValidatorNodes(configured, config, signal) : []),
+    ...(configured && config ? listNamedNodes(configured, config, signal) : []),
     ...earlier,
   ];
   const all = await mapConcurrent(candidates, ({ name, kind, open }) =>
@@ -177,7 +177,7 @@ export async function compareVaultCopiesWithBackup(
   const userNamed = await Promise.all(
     extraVaultLocations.map((location) => openVaultAt({ resolvePath, findConfig }, location)),
   );
-  const known = (await openSecondVaultAndMemberFolders(findConfig(), chain)).filter(
+  const known = (await openOtherCopies(findConfig(), chain)).filter(
     (vault) => ![chain.vault, ...userNamed].some((each) => isSameVault(each, vault)),
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
@@ -194,10 +194,7 @@ export async function compareVaultCopiesWithBackup(
 }
 
 /** Lists the second vault and the members' folders. Omits members' buckets, which only their owners may list. */
-async function openSecondVaultAndMemberFolders(
-  configured: LoadedConfig | undefined,
-  chain: SurveyedChain,
-): Promise<Vault[]> {
+async function openOtherCopies(configured: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
   const { members } = await readMembers(chain.vault);
   const folders = members.flatMap(({ value }) =>
     value.destination?.kind === 'folder' && wantsChainFiles(value) && isSubscribedToChain(value, chain.node)

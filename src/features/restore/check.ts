@@ -39,15 +39,12 @@ const POLL_INTERVAL_SECONDS = 5;
  * Compares the positions of a network's databases after a restore or failover, before any node starts. Changes no
  * database, but records the outcome in the vault.
  */
-export async function checkPositionsAndRecordOutcome(
-  ctx: Context,
-  request: RestoreCheckRequest,
-): Promise<RestoreCheckResult> {
+export async function checkRestoredNetwork(ctx: Context, request: RestoreCheckRequest): Promise<RestoreCheckResult> {
   const { plan } = request;
   if (plan.format === 'ledgerhold/restore-plan/1') return checkNodeRestore(ctx, plan, request);
   return plan.format === 'ledgerhold/failover-plan/1'
-    ? checkAndRecordFailover(ctx, plan, request)
-    : checkAndRecordNetworkRestore(ctx, plan, request);
+    ? checkFailoverPlan(ctx, plan, request)
+    : checkNetworkPlan(ctx, plan, request);
 }
 
 /** `restore apply` has recorded the restore of a single node, so this only reads. */
@@ -59,7 +56,7 @@ async function checkNodeRestore(
   if (plan.partOf !== undefined) {
     // The node fits only together with the rest of its network's plan.
     const network = await readAdjacentNetworkPlan(ctx, plan, request.file);
-    if (network !== undefined) return checkAndRecordNetworkRestore(ctx, network, request);
+    if (network !== undefined) return checkNetworkPlan(ctx, network, request);
     throw new UsageError(
       `${request.file} is part of a network’s plan`,
       `Give the ${plan.partOf} that was made with it.`,
@@ -83,16 +80,16 @@ async function checkNodeRestore(
   };
   // A file that was restored by hand leaves no mark in its database.
   const applied = { ...plan, components: plan.components.filter(({ target }) => target.kind !== 'file') };
-  return checkOnceOrUntilWaitsEnd(ctx, request.wait, () => compareNetworkPositions(ctx, compared, [applied]));
+  return repeatWhileWaiting(ctx, request.wait, () => compareNetworkPositions(ctx, compared, [applied]));
 }
 
-async function checkAndRecordFailover(
+async function checkFailoverPlan(
   ctx: Context,
   plan: FailoverPlan,
   { wait, toleranceSeconds }: RestoreCheckRequest,
 ): Promise<RestoreCheckResult> {
   const promotedBy = ctx.clock.now().getTime();
-  const result = await checkOnceOrUntilWaitsEnd(ctx, wait, async () => {
+  const result = await repeatWhileWaiting(ctx, wait, async () => {
     const { promoted, ...comparison } = await comparePositionsAfterFailover(ctx, plan, {
       toleranceSeconds,
       promotedBy,
@@ -106,7 +103,7 @@ async function checkAndRecordFailover(
   return { ...result, failover: { ahead, after } };
 }
 
-async function checkAndRecordNetworkRestore(
+async function checkNetworkPlan(
   ctx: Context,
   plan: NetworkPlan,
   { file, wait, toleranceSeconds }: RestoreCheckRequest,
@@ -117,7 +114,7 @@ async function checkAndRecordNetworkRestore(
     if (nodePlan.format === 'ledgerhold/restore-plan/1') restores.push(nodePlan);
   }
   const staying = plan.parts.filter(({ choice }) => choice.kind === 'stay').map(formatPartId);
-  return checkOnceOrUntilWaitsEnd(ctx, wait, async () => {
+  return repeatWhileWaiting(ctx, wait, async () => {
     const comparison = await compareNetworkPositions(ctx, { ...plan, toleranceSeconds }, restores);
     if (classifyComparison(comparison) === 'fits') {
       await recordRestoredServers(ctx, plan);
@@ -130,7 +127,7 @@ async function checkAndRecordNetworkRestore(
 }
 
 /** Checks once, or with `wait` until the waits are over or a fork is found. */
-async function checkOnceOrUntilWaitsEnd(
+async function repeatWhileWaiting(
   ctx: Context,
   wait: boolean | undefined,
   check: () => Promise<NetworkComparison>,

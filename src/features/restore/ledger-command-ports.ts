@@ -9,12 +9,12 @@ import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../protocols/ledger-command.ts';
 import { createLedgerRecords, type Deletion } from '../../vault/ledger-records.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
@@ -68,7 +68,7 @@ export function createLedgerCommandPorts(
       network: ctx.config.network,
       node: node.name,
       signer: () => openVaultSigner(ctx, vault),
-      trust: async () => loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys()),
+      trust: async () => resolveTrustedKeys(vault, await ctx.readTrustedKeys()),
       encryption: () => openEncryption(ctx),
       decryption: () => openDecryption(ctx, identity),
       deletion: () => openVaultsForRecordDeletion(ctx, vault),
@@ -112,7 +112,7 @@ async function readFileWithSizeLimit(
 
 /** Undefined if the config has no address for the database with this role, as for one in RDS. */
 async function findDatabaseByRole(ctx: Context, node: SetNode, role: string): Promise<PostgresSource | undefined> {
-  const { components, databases } = await prepareNodeDatabasesAndOrder(ctx, node);
+  const { components, databases } = await prepareSetNode(ctx, node);
   const part = components.find((each) => each.role === role);
   return part && databases.get(part.component);
 }

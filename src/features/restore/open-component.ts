@@ -7,7 +7,7 @@ import {
 import { getProtocol } from '../../protocols/registry.ts';
 import { openDecodedArtifactStream } from '../../vault/artifact.ts';
 import { listVaultSubfolderNames, requireSetBySelector } from '../../vault/manifests.ts';
-import { type VerifiedSet, type VerifySetOptions, verifySetStructureAndLoad } from '../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../vault/verify/verified-set.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -55,13 +55,13 @@ async function loadNamedOrNewestUsableSet(
 ): Promise<VerifiedSet> {
   if (set !== undefined) {
     const { value } = (await requireSetBySelector(options.vault, set, node)).manifest;
-    return verifySetStructureAndLoad(value.node, value.seq, options);
+    return loadCheckedSet(value.node, value.seq, options);
   }
   const newest = await findNewestUsableSet(node, ctx.clock.now(), options);
   for (const { id, why } of newest.passedOver) {
     ctx.report({ type: 'warning', message: `${id} is skipped: ${why.join('; ')}` });
   }
-  return verifySetStructureAndLoad(newest.node, newest.seq, options);
+  return loadCheckedSet(newest.node, newest.seq, options);
 }
 
 /** If the newest set has no identities and the user named no set, falls back to the last set that has them. */
@@ -81,7 +81,7 @@ async function fallBackToSetWithComponent(
   }
   ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
   const { value } = (await requireSetBySelector(options.vault, lastIn)).manifest;
-  return verifySetStructureAndLoad(value.node, value.seq, options);
+  return loadCheckedSet(value.node, value.seq, options);
 }
 
 function requireValidArtifact(set: VerifiedSet, component: string) {

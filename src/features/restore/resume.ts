@@ -6,11 +6,11 @@ import {
 } from '../../core/restore/backup-guard.ts';
 import { sha256 } from '../../io/digest.ts';
 import { buildBackupGuardFromRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { listLocalAndDeployedSourceAddresses } from '../backup/source-addresses.ts';
+import { listAllSourceAddresses } from '../backup/source-addresses.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { appendSignedBackupGuardEntry } from './plan/guard/entries.ts';
 
@@ -39,9 +39,7 @@ export async function unblockBackupsAfterRestore(ctx: Context, request: ResumeBa
   const guard = await buildBackupGuardFromRestoreLog(vault, node);
   const implied = [...guard.implied, ...guard.doubted];
   const hasMoves = guard.moves.length + implied.length > 0;
-  const addresses = !hasMoves
-    ? []
-    : listLocalAndDeployedSourceAddresses(ctx.config, await prepareNodeDatabasesAndOrder(ctx, config));
+  const addresses = !hasMoves ? [] : listAllSourceAddresses(ctx.config, await prepareSetNode(ctx, config));
   const replaced = [...addresses].flatMap(([component, at]): Move[] => {
     const move =
       findImpliedMoveReplacingAddress(implied, component, at) ?? findMoveReplacingAddress(guard, component, at);

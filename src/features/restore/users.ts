@@ -2,10 +2,10 @@ import * as z from 'zod';
 import { formatSetId } from '../../core/names.ts';
 import { UsersDocument } from '../../protocols/canton-users/document.ts';
 import { createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
-import { type RestoreUsersResult, restoreMissingUsersAndParties } from '../../protocols/canton-users/restore-users.ts';
+import { type RestoreUsersResult, restoreMissingResources } from '../../protocols/canton-users/restore-users.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { requireSetBySelector } from '../../vault/manifests.ts';
-import { type VerifySetOptions, verifySetStructureAndLoad } from '../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifySetOptions } from '../../vault/verify/verified-set.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
@@ -42,13 +42,13 @@ export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): 
     request.set === undefined
       ? await choosePreRestoreUsersCapture(ctx, node.name, options)
       : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
-  const set = await verifySetStructureAndLoad(capture.node, capture.seq, options);
+  const set = await loadCheckedSet(capture.node, capture.seq, options);
   const read = async (each: Context) => readVerifiedUsers(each, set, await each.openVault(), request.identity);
   const users = await (request.dryRun === true ? read(ctx) : withRecording(ctx, 'restore users', read));
   const getCurrentTime = () => ctx.clock.now();
   const api = createLedgerApi(node, createNodePorts(ctx, getCurrentTime, ctx.signal));
   const dryRun = request.dryRun === true;
-  const result = await restoreMissingUsersAndParties(api, users, {
+  const result = await restoreMissingResources(api, users, {
     dryRun,
     caughtUp: request.caughtUp === true,
     now: getCurrentTime,

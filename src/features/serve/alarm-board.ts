@@ -112,7 +112,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       hasWarned = true;
     }
   };
-  const logAndSendNotification = async (
+  const announceAlarm = async (
     alarm: ServeAlarm,
     node: string,
     state: Notification['state'],
@@ -130,7 +130,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       state,
       at: clock.now().toISOString(),
       means: ALARMS[alarm].means,
-      what: truncateAndEscape(what),
+      what: toSafeText(what),
       runbook,
       ...(slot !== undefined && { slot }),
       ...(error !== undefined && { error: toNotificationError(error) }),
@@ -145,7 +145,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
       raised.add(key);
       if (reasons.get(key) === reason) return;
       reasons.set(key, reason);
-      await logAndSendNotification(alarm, node, 'raised', event, signal);
+      await announceAlarm(alarm, node, 'raised', event, signal);
     },
     adopt: (alarm, node, reason) => {
       const key = `${node}/${alarm}`;
@@ -160,7 +160,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
         const key = `${node}/${alarm}`;
         if (raised.has(key) || inherited.has(key) || reasons.get(key) === reason) continue;
         reasons.set(key, reason);
-        await logAndSendNotification(alarm, node, 'raised', { what }, signal);
+        await announceAlarm(alarm, node, 'raised', { what }, signal);
       }
       for (const [key, reason] of new Map(reasons)) {
         const [node = '', alarm = ''] = key.split('/');
@@ -168,7 +168,7 @@ export function createAlarmBoard({ network, clock, channels, warn, known }: Boar
         if (!isServeAlarm(alarm) || isFound || raised.has(key) || inherited.has(key) || keeps({ alarm, node, reason }))
           continue;
         reasons.delete(key);
-        await logAndSendNotification(alarm, node, 'cleared', { what: 'the problem has ended' }, signal);
+        await announceAlarm(alarm, node, 'cleared', { what: 'the problem has ended' }, signal);
       }
     },
     isRaised: (alarm, node) => reasons.has(`${node}/${alarm}`),
@@ -281,10 +281,10 @@ function createNotificationRetryQueue(channel: Channel, clock: Clock, warn: (lin
 }
 
 /** Shortens and escapes text for a chat or a terminal, because it may contain a server's response. */
-const truncateAndEscape = (text: string): string => escapeInvisible(text.slice(0, 2000));
+const toSafeText = (text: string): string => escapeInvisible(text.slice(0, 2000));
 
 function toNotificationError(error: unknown): NonNullable<Notification['error']> {
   const { name, message } = error instanceof Error ? error : { name: 'Unexpected', message: String(error) };
   const remedy = error instanceof LedgerholdError ? { remedy: error.remedy } : {};
-  return { name, message: truncateAndEscape(message), ...remedy };
+  return { name, message: toSafeText(message), ...remedy };
 }

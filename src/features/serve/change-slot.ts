@@ -11,7 +11,7 @@ import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { queryLiveInventories } from '../restore/plan/inventories.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { logProgress, type ServeContext } from './context.ts';
 
 const TIMEOUT_SECONDS = 20;
@@ -52,7 +52,7 @@ export function createChangeSlotFinder(ctx: ServeContext, node: SetNode, readers
 
 async function listOwnChanges(ctx: ServeContext, node: SetNode, newest: Manifest): Promise<string[]> {
   if (![...mapInventories(newest).values()].some(isKnown)) return [];
-  const { databases } = await prepareNodeDatabasesAndOrder(ctx, node);
+  const { databases } = await prepareSetNode(ctx, node);
   return listChanges(newest, (await queryLiveInventories(ctx, newest, databases)).inventories);
 }
 

@@ -7,7 +7,7 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { checkDueMembers } from '../../vault/members/check.ts';
 import type { DeliveryResult } from '../../vault/members/deliver.ts';
 import { readMembers } from '../../vault/members/members.ts';
-import { readBackAndVerifyMemberFiles } from '../../vault/members/read-back-member.ts';
+import { readBackMemberFiles } from '../../vault/members/read-back-member.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
 import { deliverLocally, listMembersServedByThisMachine } from '../members/local-delivery.ts';
 import type { OpenRegistry } from '../members/registry.ts';
@@ -34,7 +34,7 @@ interface Round extends Required<Omit<RoundPorts, 'open'>> {
  * The work of `serve` for the members, every hour and after each sealed run: deliveries and checks. A member with a
  * running delivery is skipped, and gets another one afterwards. So nobody waits for a slow member.
  */
-export function createMemberDeliveryAndCheckJob({
+export function createMembersJob({
   open,
   ctx,
   recordFailure = () => {},
@@ -145,7 +145,7 @@ async function verifyDeliveredObjectsByReadBack({ registry, ctx, signal, recordF
   const ports = { ...registry, signer: await openSigner(ctx), signal };
   for (const member of await readLocallyServedMembers(registry)) {
     try {
-      const { objects, bytes, fault } = await readBackAndVerifyMemberFiles(ports, member, {
+      const { objects, bytes, fault } = await readBackMemberFiles(ports, member, {
         bytes: MAX_READ_BACK_BYTES,
       });
       if (objects > 0)

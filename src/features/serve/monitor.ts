@@ -25,7 +25,7 @@ const CONFIRM_SECONDS = 30;
 const LIVE_CHECK_IDS = new Set(CHECKS.filter(({ needs }) => needs === 'node').map(({ id }) => id));
 
 /** Runs the checks, and raises and clears alarms so that they match the findings. */
-export async function assessAndUpdateAlarms(ports: MonitorPorts, signal: AbortSignal): Promise<Assessment> {
+export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): Promise<Assessment> {
   const { alarms, assess, pause } = ports;
   const listUnconfirmed = ({ findings }: Assessment) =>
     findings.filter(({ id, alarm, subject }) => alarm && LIVE_CHECK_IDS.has(id) && !alarms.isRaised(alarm, subject));

@@ -32,7 +32,7 @@ export interface ServedNode {
 }
 
 /** The slot to work on: the one that is due, or a later one for an unfinished run or a change. */
-export async function chooseDueOrContinuationSlot(
+export async function chooseWorkSlot(
   { name, findContinuation, findChangeSlot }: ServedNode,
   dueSlot: Date,
   now: Date,

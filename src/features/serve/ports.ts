@@ -10,10 +10,10 @@ import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { createDeadMansSwitchPorts, openAlarmBoard } from './alarm-setup.ts';
 import { logProgress, logWarning } from './context.ts';
-import { createMemberDeliveryAndCheckJob } from './delivery.ts';
+import { createMembersJob } from './delivery.ts';
 import type { FailureRecorder } from './failures.ts';
 import type { ServedNode } from './node-schedule.ts';
-import { readBackAndLog } from './read-back.ts';
+import { readBackServedNode } from './read-back.ts';
 import { createRestoreTests } from './restore-tests.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 import { listServedNodes } from './served-nodes.ts';
@@ -44,7 +44,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
   };
   await page(restarted);
   const assess = createServeAssessor(ctx, nodes, recordFailure !== undefined);
-  const serveMembers = createMemberDeliveryAndCheckJob({
+  const serveMembers = createMembersJob({
     open: () => openOrInitializeMemberRegistry(ctx),
     ctx,
     ...(recordFailure && { recordFailure }),
@@ -59,7 +59,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     deliver: serveMembers,
     // The test comes first, because it reads the new backup too.
     gatherEvidence: async (node, signal) =>
-      [await tests.run(node, signal), await readBackAndLog(ctx, node, signal, recordFailure)].includes(true),
+      [await tests.run(node, signal), await readBackServedNode(ctx, node, signal, recordFailure)].includes(true),
     assess: async () => {
       // A new pod starts before it can know that the old one has ended.
       await page(await restartStoppedNodesOrWarn(ctx, clock, warn));

@@ -7,7 +7,7 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
@@ -16,7 +16,7 @@ import type { FailureRecorder } from './failures.ts';
 import { BackupDamaged } from './slot-work.ts';
 
 /** Reads back what is due of a served node, and logs the result. Resolves to true if it has learned anything. */
-export async function readBackAndLog(
+export async function readBackServedNode(
   ctx: ServeContext,
   served: string,
   signal: AbortSignal,
@@ -50,7 +50,7 @@ async function readBothVaults(
   const { vault, clock, config, path } = ctx;
   assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, config.network);
   const signer = await openSigner(ctx);
-  const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
+  const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const janitor = await openJanitor(config.vault, ctx);
   const ports = { vault, janitor, network: config.network, trust, signer, clock, signal };
   const { secondVault } = config;

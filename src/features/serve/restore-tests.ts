@@ -5,7 +5,7 @@ import { defineError } from '../../core/errors.ts';
 import { isRestoreTestDue } from '../../core/evidence/due.ts';
 import { isOtherProcessTesting } from '../../local/test-folder.ts';
 import { readEvidence } from '../../vault/evidence.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import {
   createTestKey,
   getTestParentFolder,
@@ -44,7 +44,7 @@ export function createRestoreTests(ctx: ServeContext, recordFailure?: FailureRec
       if (testSeconds === undefined || waiting.has(node.name)) return undefined;
       // Cron may start the next `serve --once` while a long test runs.
       if (await isOtherProcessTesting(getTestParentFolder(ctx), vault.url)) return undefined;
-      const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+      const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
       const evidence = await readEvidence({ vault, network: config.network, trust }, node.name, clock.now());
       return isRestoreTestDue(evidence, testSeconds, getIntervalSeconds(node), clock.now())
         ? createTestKey(ctx)

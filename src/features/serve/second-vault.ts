@@ -29,7 +29,7 @@ export async function createSecondVaultCopyStep(ctx: ServeContext): Promise<Slot
   return (signal, due) =>
     withWeeklyRecheck((isRecheck) => {
       const nodes = due.flatMap((each) => selectNamedOrEnabledNodes(ctx.config, each)).map(({ name }) => name);
-      const copy = (signal: AbortSignal) => copyAndExpire(ctx, secondVault, signal, isRecheck ? undefined : nodes);
+      const copy = (signal: AbortSignal) => syncSecondVault(ctx, secondVault, signal, isRecheck ? undefined : nodes);
       return folder === undefined ? copy(signal) : withHangingDiskGuard(ctx.path(folder), signal, copy);
     });
 }
@@ -57,7 +57,7 @@ function createWeeklyRecheck(ctx: ServeContext) {
 }
 
 /** Without `nodes`, copies all nodes and compares every document. The read-back reads the other files. */
-async function copyAndExpire(
+async function syncSecondVault(
   ctx: ServeContext,
   location: VaultLocation,
   signal: AbortSignal,

@@ -2,7 +2,7 @@ import { getInitialChainSettings, getIntervalSeconds } from '../../config/every.
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { findLatestDueSlot, getIntervalSeconds as getChainIntervalSeconds } from '../../core/chain/settings.ts';
+import { findLatestDueSlot, getChainIntervalSeconds } from '../../core/chain/settings.ts';
 import { listReaderSourcePairs } from '../../core/restore/network-plan.ts';
 import { createSchedule } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -13,7 +13,7 @@ import { getDeploymentIfChainRunsOnAws } from '../backup/chain/on-aws.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/plan/parts.ts';
 import { type LoadedConfig } from '../shared/config.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { createChangeSlotFinder } from './change-slot.ts';
 import { logProgress, type ServeContext } from './context.ts';
@@ -43,7 +43,7 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       });
       continue;
     }
-    const prepared = await prepareNodeDatabasesAndOrder(ctx, each);
+    const prepared = await prepareSetNode(ctx, each);
     assertLocalCaptureSupported(prepared);
     const { name } = prepared.node;
     const readers = listReaders(ctx, local, name);

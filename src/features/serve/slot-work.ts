@@ -75,7 +75,7 @@ export const isSealedWithMoreToExport = (slotResult: SlotResult): boolean =>
   slotResult.state === 'done' && slotResult.run.outcome === 'sealed' && slotResult.run.unfinished === true;
 
 /** Does a slot's remaining work: the run, then retention. Rejects only when `signal` aborts. */
-export async function runBackupAndRetention(
+export async function runSlotWork(
   node: string,
   slot: string,
   ports: SlotPorts,
@@ -90,7 +90,7 @@ export async function runBackupAndRetention(
   }
   for (const alarm of ['RUN_FAILED', ...Object.values(RUN_ALARMS)] as const) ports.alarms.release(alarm, node);
   if (run.value.outcome === 'sealed') ports.log(`${node}: backup ${run.value.set} finished${describeOrder(run.value)}`);
-  const errors = await runRetentionAndUpdateAlarms(job);
+  const errors = await runSlotRetention(job);
   return errors.length === 0 ? { state: 'done', run: run.value } : { state: 'failed', errors, run: run.value };
 }
 
@@ -107,7 +107,7 @@ async function backUpSlotUnlessSealed({ node, slot, ports: { steps, log }, signa
   return steps.backup(node, slot, signal);
 }
 
-async function runRetentionAndUpdateAlarms(job: SlotJob): Promise<unknown[]> {
+async function runSlotRetention(job: SlotJob): Promise<unknown[]> {
   const { node, ports, signal } = job;
   const end = await runOrAlarm(
     job,

@@ -19,7 +19,7 @@ import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { runSetBackupLocally, SlotRunning } from '../backup/run-backup.ts';
 import { storeConfigOrWarn } from '../backup/store-config.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
-import { prepareNodeDatabasesAndOrder } from '../shared/nodes.ts';
+import { prepareSetNode } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
 import { logProgress, logWarning, type ServeContext } from './context.ts';
@@ -59,7 +59,7 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
       const backUp = (slot: string) =>
         chain === undefined
           ? runScheduledSetBackup(ctx, name, slot, signal)
-          : backUpChainAndPayloads(ctx, chain, slot, signal);
+          : backUpWholeChain(ctx, chain, slot, signal);
       const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due));
       if (run.outcome === 'sealed') await oneAtATime(() => storeConfigOrWarn(ctx));
       return run;
@@ -85,7 +85,7 @@ async function runScheduledSetBackup(
   await ensureDiskSpaceByRunningRetention(ctx, name, slot, signal);
   await warnOfSigningKeyProblems(ctx, name);
   // Prepared for each run, because a secret may have changed.
-  const prepared = await prepareNodeDatabasesAndOrder(ctx, requireNamedOrOnlyNode(ctx.config, name));
+  const prepared = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, name));
   const onCapture = (component: string, { kind }: { readonly kind: string }) => {
     const message = `${name}: backup of ${component} ${kind}`;
     if (kind !== 'progress') ctx.report({ type: kind === 'failed' ? 'progress' : 'detail', message });
@@ -110,7 +110,7 @@ async function runScheduledSetBackup(
 }
 
 /** Exports the chain, then captures its payloads. An earlier attempt may have done only the first part. */
-async function backUpChainAndPayloads(
+async function backUpWholeChain(
   ctx: StepContext,
   node: EthereumNode,
   slot: string,

@@ -101,11 +101,11 @@ async function discoverRetainedInFirstAccount(
   );
   const clients = createKmsSecretsSfnClients(region);
   const hasStack = await isVaultStackDeployed(clients, network);
-  return hasStack ? findRetainedSecrets(clients, network) : discoverRetainedVaultAndKeys(ctx, clients, isTakingOver);
+  return hasStack ? findRetainedSecrets(clients, network) : discoverFirstVault(ctx, clients, isTakingOver);
 }
 
 /** Finds the vault, keys and secrets of a network whose stacks were deleted. */
-async function discoverRetainedVaultAndKeys(
+async function discoverFirstVault(
   ctx: Context,
   clients: KmsSecretsSfnClients,
   isTakingOver: boolean,

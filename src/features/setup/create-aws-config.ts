@@ -30,7 +30,7 @@ const APP_FILE = 'ledgerhold-app.cjs';
  * Writes a config for `cdk deploy`, and a CDK app for it unless the folder has one. Calls nothing, and never overwrites
  * a file. Rejects with `FileExists`, or with `UsageError` if the ledger cannot be backed up on AWS.
  */
-export async function writeAwsConfigAndCdkApp(
+export async function writeAwsProject(
   { resolvePath, childEnv: env }: Pick<BaseContext, 'resolvePath' | 'childEnv'>,
   { configFile, protocol: choice }: NewConfigRequest,
 ): Promise<NewAwsConfig> {

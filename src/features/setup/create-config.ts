@@ -37,12 +37,12 @@ export interface NewConfig extends Json<typeof NewConfigJson> {
 }
 
 /** Writes a commented config, its keys, and a .gitignore for them. Never overwrites a file. Rejects with `FileExists`. */
-export async function writeExampleConfigAndGitignore(ctx: BaseContext, request: NewConfigRequest): Promise<NewConfig> {
+export async function writeExampleProject(ctx: BaseContext, request: NewConfigRequest): Promise<NewConfig> {
   const file = ctx.resolvePath(request.configFile);
   await assertConfigAbsent(file);
   const { protocol, example } = await readExample(request.protocol);
   const vault = await chooseUnoccupiedVaultFolder(file);
-  const written = await writeConfigAndKeys(ctx, { ...request, protocol }, example.replace('./vault', vault));
+  const written = await writeProjectFiles(ctx, { ...request, protocol }, example.replace('./vault', vault));
   const vaultPath = resolveUserPath(dirname(file), vault);
   if (written.keys.some(({ isNew }) => isNew) && existsSync(join(vaultPath, FORMAT_KEY))) {
     const command = ctx.formatCommand(['init'], { vault: vaultPath, publicKey: ['FILE'] });
@@ -53,7 +53,7 @@ export async function writeExampleConfigAndGitignore(ctx: BaseContext, request: 
 }
 
 /** Writes `template` as the config, with the keys that it names, their .gitignore and the recovery page. */
-export async function writeConfigAndKeys(
+export async function writeProjectFiles(
   ctx: BaseContext,
   request: NewConfigRequest,
   template: string,

@@ -21,7 +21,7 @@ import {
   chooseUnoccupiedVaultFolder,
   RECIPIENT_PLACEHOLDER,
   toNewConfigJson,
-  writeConfigAndKeys,
+  writeProjectFiles,
 } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
 import { discoverCanton } from './discover/canton.ts';
@@ -85,7 +85,7 @@ export async function createWorkingConfig(
   }
   for (const [name, text] of files)
     await writeIfAbsent(path(name), text, name.includes(SECRETS_FOLDER) ? 0o600 : 0o666);
-  const written = await writeConfigAndKeys(ctx, { ...request, protocol: discovery.protocol }, template);
+  const written = await writeProjectFiles(ctx, { ...request, protocol: discovery.protocol }, template);
   if (vaultFolder === undefined) {
     const message = `The service lacks this shell’s variables. Put the bucket’s into ${SECRETS_FOLDER}/env, as NAME=value.`;
     ctx.report({ type: 'warning', message });

@@ -65,10 +65,10 @@ export function setDeployedValuesInYaml(
   const earlier = isStolen ? undefined : parseDocument(configYaml).getIn(['signing', 'earlier']);
   const signed = earlier === undefined ? signing : signing.replace(/ }$/, `, earlier: ${JSON.stringify(earlier)} }`);
   const parts = { vault, signing: signed, ...(!hasEncryption && { encryption }) };
-  return Object.entries(parts).reduce((before, [key, value]) => setAndVerifyYamlKey(before, key, value), configYaml);
+  return Object.entries(parts).reduce((before, [key, value]) => setYamlKey(before, key, value), configYaml);
 }
 
-function setAndVerifyYamlKey(configYaml: string, key: string, value: string): string {
+function setYamlKey(configYaml: string, key: string, value: string): string {
   const { contents } = parseDocument(configYaml);
   if (!isMap(contents)) throw new NotWritable(key, value);
   const changed = replaceOrInsertYamlValue(
@@ -90,9 +90,7 @@ function setAndVerifyYamlKey(configYaml: string, key: string, value: string): st
 export function setAwsRetainedInYaml(configYaml: string, retained: object): string {
   const value = stringify(retained, { collectionStyle: 'flow', lineWidth: 0 }).trim();
   const aws = parseDocument(configYaml).get('aws');
-  const [start, end] = isMap(aws)
-    ? findRetainedRangeOrInsertOffset(aws as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>)
-    : [];
+  const [start, end] = isMap(aws) ? locateRetained(aws as YAMLMap<YamlNodeWithRange, YamlNodeWithRange>) : [];
   if (!isMap(aws) || start === undefined) throw new NotWritable('aws.retained', value);
   const column = start - (configYaml.lastIndexOf('\n', start - 1) + 1);
   const added = aws.flow === true ? `{ retained: ${value},` : `retained: ${value}\n${' '.repeat(column)}`;
@@ -110,7 +108,7 @@ export function setAwsRetainedInYaml(configYaml: string, retained: object): stri
 }
 
 /** The start and end offsets of the value of `retained`, or only the offset at which it can be added. */
-function findRetainedRangeOrInsertOffset({
+function locateRetained({
   items,
   range,
 }: YAMLMap<YamlNodeWithRange, YamlNodeWithRange>): readonly (number | undefined)[] {

@@ -13,7 +13,7 @@ import { readStoredConfigs, type StoredConfig } from '../../vault/configs.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { listVaultSubfolderNames } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { isFingerprint, listKeyFingerprints, loadPinnedAndEndorsedKeys, toFingerprint } from '../../vault/trust.ts';
+import { isFingerprint, listKeyFingerprints, resolveTrustedKeys, toFingerprint } from '../../vault/trust.ts';
 import { listNestedVaultPrefixes } from '../../vault/uncited.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -168,7 +168,7 @@ async function chooseStoredConfig(
   publicKeys: readonly string[],
   node: string | undefined,
 ): Promise<StoredConfig | undefined> {
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   if (!(await listKeyFingerprints(vault)).some((each) => trust.has(each))) {
     const remedy = 'Give the public key of the machine that made the backups. Nothing was written.';
     throw new ConfigUnverified(`the public key has signed nothing in ${vault.url}`, remedy);

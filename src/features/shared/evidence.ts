@@ -3,7 +3,7 @@ import type { Result } from '../../core/evidence/record.ts';
 import { recordResults } from '../../vault/evidence.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { getPublicKeyObjectKey } from '../../vault/layout.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { openSigner } from './config.ts';
 import type { VaultContext } from './context.ts';
 import { readConfigPublicKeys } from './signing-keys.ts';
@@ -33,7 +33,7 @@ export async function tryRecordResults(
     const { network } = loaded.config;
     if ((await readVaultFormat(vault))?.network !== network) return refuse('the config is for another network');
     const signer = await openSigner(loaded);
-    const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(loaded, signer));
+    const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(loaded, signer));
     // Other readers would not trust a record by a key that has never signed here.
     if ((await vault.stat(getPublicKeyObjectKey(await signer.fingerprint()))) === undefined)
       return refuse('the config’s signing key has not signed in this vault');

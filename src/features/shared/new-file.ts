@@ -11,8 +11,12 @@ export async function writeNewFile(path: string, text: string | Uint8Array): Pro
     if (getErrorCode(cause) === 'EEXIST') {
       throw new FileExists(`${path} exists; it was left as it is`, 'Name another file with --out, or remove this one.');
     }
-    throw new FileNotWritten(`${path} cannot be written`, getWriteRemedy(cause, 'Name another file with --out.'), {
-      cause,
-    });
+    throw new FileNotWritten(
+      `${path} cannot be written`,
+      getWriteRemedy(cause, 'Create its folder, or name another file with --out.'),
+      {
+        cause,
+      },
+    );
   });
 }

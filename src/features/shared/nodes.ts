@@ -43,7 +43,7 @@ export type DatabaseNames = ReadonlyMap<string, string>;
  * Resolves secret addresses and sorts the components. Asks the deployment for databases that are missing in `names`. Rejects
  * with `ConfigInvalid`, `SecretMissing` or `DeploymentSilent`.
  */
-export async function prepareNodeDatabasesAndOrder(
+export async function prepareSetNode(
   ctx: LoadedConfig,
   node: AnyNode,
   names: DatabaseNames = new Map(),

@@ -9,7 +9,7 @@ import type { Vault } from '../../core/vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { getChainManifestKey } from '../../vault/layout.ts';
 import { updateRecordedSchedule } from '../../vault/schedules.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { readConfigPublicKeys } from './signing-keys.ts';
 import { createStateStore } from './state.ts';
@@ -48,7 +48,7 @@ export async function tryRecordSchedules(
   try {
     assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, network);
     const signer = await openSigner(ctx);
-    const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
+    const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
     for (const name of names) {
       const node = [...config.nodes, ...listChainCompanionNodes(config)].find((each) => each.name === name);
       const hasHistory = node && isChainNode(node) && (await vault.stat(getChainManifestKey(name, 1)));

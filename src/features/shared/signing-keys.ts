@@ -4,7 +4,7 @@ import { splitPublicKeys } from '../../io/signatures.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { listBackupSigners } from '../../vault/signers.ts';
-import { endorseKey, isFingerprint, listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { endorseKey, isFingerprint, listKeyFingerprints, resolveTrustedKeys } from '../../vault/trust.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
 import { openVault } from './vaults.ts';
@@ -64,7 +64,7 @@ export async function openVaultSigner(ctx: LoadedConfig, vault: Vault): Promise<
   const earlier = await readEarlierPublicKeys(ctx);
   if (earlier.length === 0) return signer;
   const stored = new Set(await listKeyFingerprints(vault));
-  for (const [fingerprint, pem] of await loadPinnedAndEndorsedKeys(vault, earlier)) {
+  for (const [fingerprint, pem] of await resolveTrustedKeys(vault, earlier)) {
     if (stored.has(fingerprint) && fingerprint !== (await signer.fingerprint())) await endorseKey(vault, signer, pem);
   }
   return signer;
@@ -83,7 +83,7 @@ export async function findSigningKeyMismatch(ctx: LoadedConfig, vault: Vault): P
   if (stored.length === 0) return undefined;
   const signer = await openSigner(ctx);
   const own = await signer.fingerprint();
-  const trust = await loadPinnedAndEndorsedKeys(vault, await readConfigPublicKeys(ctx, signer));
+  const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const untrusted = stored.filter((key) => !trust.has(key));
   const isNew = !stored.includes(own);
   if (isNew && untrusted.length > 0) {

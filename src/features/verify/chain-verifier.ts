@@ -36,16 +36,12 @@ export function createChainVerifier(
     const canonical = dropOrphanedRecords(records);
     const [first] = canonical;
     if (first === undefined) return [];
-    const { consensus, findings: genesisFindings } = await readConsensusOrErrorFindings(
-      vault,
-      first,
-      async (blocks) => {
-        const genesis = geneses.get(first.node);
-        if (genesis !== undefined) return await readVerifiedConsensus(genesis, blocks);
-        cached ??= { config: findConfigOrWarn(ctx) };
-        return await readConsensusFromConfiguredGenesis(cached.config, first, blocks);
-      },
-    );
+    const { consensus, findings: genesisFindings } = await readConsensusFindings(vault, first, async (blocks) => {
+      const genesis = geneses.get(first.node);
+      if (genesis !== undefined) return await readVerifiedConsensus(genesis, blocks);
+      cached ??= { config: findConfigOrWarn(ctx) };
+      return await readConsensusFromConfiguredGenesis(cached.config, first, blocks);
+    });
     const verified = await verifyChainFilesAgainstRecords(ctx, records, { vault, consensus, trackFiles });
     const findings = [...genesisFindings, ...verified.flatMap((each) => each.findings)];
     // Seals are not checked if any block is invalid, because they would prove nothing.
@@ -104,7 +100,7 @@ async function readConsensusFromConfiguredGenesis(
 }
 
 /** Calls `read` with the blocks from block 0 on, and turns its errors into findings. */
-async function readConsensusOrErrorFindings(
+async function readConsensusFindings(
   vault: Vault,
   record: ChainRecord,
   read: (blocks: Blocks) => Promise<Consensus | undefined>,

@@ -17,7 +17,7 @@ import { readSeenFile, updateSeenFile } from '../../local/seen-file.ts';
 import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { loadPinnedAndEndorsedKeys, type Trust } from '../../vault/trust.ts';
+import { resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -61,7 +61,7 @@ interface OtherCopy {
 }
 
 /** Reads what the vault will be compared with. Call before the long verification, to report a wrong path at once. */
-export async function readSavedStateAndOtherCopies(
+export async function readComparisonInputs(
   ctx: BaseContext,
   { remember, compare = [] }: ComparisonRequest,
   target: VaultToCompare,
@@ -125,10 +125,10 @@ async function readManifestLogsToCompare(
   { vault, publicKeys }: VaultToCompare,
 ): Promise<OtherCopy[]> {
   const network = (await readOrAddFinding([], FORMAT_KEY, () => readVaultFormat(vault)))?.network;
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   const others: OtherCopy[] = [];
   for (const address of new Set(addresses)) {
-    const other = await readManifestLogsFromVaultOrFile(ctx, address, { network, trust });
+    const other = await readOtherCopy(ctx, address, { network, trust });
     if (other.trails.length + other.findings.length === 0) {
       const remedy = 'Name it like a `--vault`: the folder or prefix that contains `chain/`.';
       throw new UsageError(`${address} has no history to compare`, remedy);
@@ -138,7 +138,7 @@ async function readManifestLogsToCompare(
   return others;
 }
 
-async function readManifestLogsFromVaultOrFile(
+async function readOtherCopy(
   ctx: BaseContext,
   address: string,
   { network, trust }: { readonly network: NetworkName | undefined; readonly trust: Trust },

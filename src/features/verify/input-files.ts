@@ -6,7 +6,7 @@ import { type Checksums, findChecksumProblems } from '../../protocols/ethereum/f
 import {
   concatStreams,
   type InputFile,
-  readBlockStreamsAndChecksumLists,
+  readFileParts,
   tryReadChecksumFile,
 } from '../../protocols/ethereum/files/parts.ts';
 import { groupSplitFiles } from '../../protocols/ethereum/files/split-files.ts';
@@ -17,7 +17,7 @@ import { UsageError } from '../shared/usage-error.ts';
 
 /** Expands folders, and groups split files. Names stay as given: local paths mean nothing to readers of the result. */
 export async function resolveInputFiles(ctx: BaseContext, inputs: readonly string[]): Promise<readonly InputFile[]> {
-  const names = (await Promise.all(inputs.map((name) => listFolderFilesOrPathItself(ctx, name)))).flat();
+  const names = (await Promise.all(inputs.map((name) => expandInputPath(ctx, name)))).flat();
   const files = names.map((name) => ctx.resolvePath(name));
   const twice = names.find((_, at) => files.indexOf(files[at] ?? '') !== at);
   if (twice !== undefined) throw new UsageError(`${twice} is named twice`, 'Name each file of the history once.');
@@ -45,7 +45,7 @@ export function listChecksumProblems(
   files: readonly InputFile[],
   reports: readonly ChainFileReport[],
 ): HistoryProblem[] {
-  const byFile = Map.groupBy(reports, ({ file }) => findInputFileOrContainingArchive(files, file)?.name ?? file);
+  const byFile = Map.groupBy(reports, ({ file }) => findReportedInput(files, file)?.name ?? file);
   const summed = [...byFile].map(([name, [first]]) => ({ name, sums: first?.sums ?? [] }));
   return findChecksumProblems(lists, summed).map((problem) => ({
     ...problem,
@@ -54,20 +54,20 @@ export function listChecksumProblems(
 }
 
 /** Finds the input file that a report is about, or the archive that contains it. */
-const findInputFileOrContainingArchive = (files: readonly InputFile[], file: string): InputFile | undefined =>
+const findReportedInput = (files: readonly InputFile[], file: string): InputFile | undefined =>
   files.find(({ name }) => file === name || file.startsWith(`${name}/`));
 
 /** Reads the blocks of a reported file again. */
 export async function* readBlocksOfNamedFile(files: readonly InputFile[], file: string): AsyncGenerator<Uint8Array> {
-  const { name = file, paths = [] } = findInputFileOrContainingArchive(files, file) ?? {};
+  const { name = file, paths = [] } = findReportedInput(files, file) ?? {};
   const stored = concatStreams(paths.map((path) => streamRawFileBytes(path, () => {})));
-  for await (const part of readBlockStreamsAndChecksumLists(stored, name, await createKeccak256())) {
+  for await (const part of readFileParts(stored, name, await createKeccak256())) {
     if ('blocks' in part && part.name === file) return yield* part.blocks;
   }
 }
 
 /** Lists the files in a folder, except hidden ones. Any other path is returned as it is. */
-async function listFolderFilesOrPathItself(ctx: BaseContext, name: string): Promise<string[]> {
+async function expandInputPath(ctx: BaseContext, name: string): Promise<string[]> {
   const path = ctx.resolvePath(name);
   const isFolder = await stat(path).then(
     (stats) => stats.isDirectory(),

@@ -5,7 +5,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
-import { loadPinnedAndEndorsedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
 import { type Status, type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
@@ -41,7 +41,7 @@ export async function verifySecondVault(
       return skip('note', 'SECOND_VAULT_EMPTY', `nothing has been copied to the second vault ${about} yet`);
     }
     // After a rotation, only the first vault has the endorsements until the next copy.
-    const endorsed = await loadPinnedAndEndorsedKeys(options.vault, options.publicKeys);
+    const endorsed = await resolveTrustedKeys(options.vault, options.publicKeys);
     const publicKeys = [...options.publicKeys, ...endorsed.values()];
     const { findings, sets, chains, members } = await verifyVault({ ...options, vault: second, publicKeys });
     reportDamagedFiles(second, { sets, chains });

@@ -87,7 +87,7 @@ export async function verifyFilesInThreads(
           unfinished -= 1;
           // No file is left for this thread, so the others may use its core.
           if (unfinished < threads) Atomics.add(sealThreads.spareCores, 0, 1);
-          if (progress) reportFileVerifiedOrFailed(progress, file, found);
+          if (progress) reportFileResult(progress, file, found);
         },
         toError: (_task, failure) => deserializeError(failure),
       },
@@ -98,7 +98,7 @@ export async function verifyFilesInThreads(
   }
 }
 
-function reportFileVerifiedOrFailed(progress: FileProgress, file: string, reports: readonly ChainFileReport[]): void {
+function reportFileResult(progress: FileProgress, file: string, reports: readonly ChainFileReport[]): void {
   const [problem] = reports.flatMap(({ problems }) => problems);
   if (problem === undefined) progress.onVerified(file, sumBlockTotals(reports));
   else progress.onFailed(file, problem.text);

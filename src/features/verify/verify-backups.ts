@@ -15,7 +15,7 @@ import { openCheckpointsIfOwnVault } from './checkpoints.ts';
 import {
   type ComparisonRequest,
   type ComparisonSummary,
-  readSavedStateAndOtherCopies,
+  readComparisonInputs,
   verifyAgainstBaselines,
 } from './comparison.ts';
 import { readGenesisFiles } from './genesis.ts';
@@ -77,7 +77,7 @@ async function verifyBothVaults(ctx: VaultContext, request: VerifyRequest): Prom
   const vault = await ctx.openVault();
   const publicKeys = await ctx.readTrustedKeys();
   const geneses = genesis && (await readGenesisFiles(ctx, genesis, await listVaultSubfolderNames(vault, 'chain')));
-  const baselines = await readSavedStateAndOtherCopies(ctx, request, { vault, publicKeys, hasNamedSets });
+  const baselines = await readComparisonInputs(ctx, request, { vault, publicKeys, hasNamedSets });
   const decrypt = await openDecryption(ctx, request.identity);
   const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createPerGibProgressReporter(ctx) };
   const opening = { ...common, ...(decrypt && { decrypt }) };

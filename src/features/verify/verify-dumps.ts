@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readDumpFileSummariesAndFacts } from '../../io/postgres/dumps/dump-file.ts';
+import { summarizeDumpFile } from '../../io/postgres/dumps/dump-file.ts';
 import type { DumpSummaryAndFacts } from '../../io/postgres/dumps/reading.ts';
 import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
@@ -49,7 +49,7 @@ async function readNodePositionsFromDump(ctx: BaseContext, file: string): Promis
   const queries = canton.positions.queries;
   let databases: readonly DumpSummaryAndFacts[];
   try {
-    databases = await readDumpFileSummariesAndFacts(ctx.resolvePath(file), {
+    databases = await summarizeDumpFile(ctx.resolvePath(file), {
       queries,
       environment: ctx.childEnv,
       signal: ctx.signal,
@@ -76,7 +76,7 @@ async function readNodePositionsFromDump(ctx: BaseContext, file: string): Promis
   }
   const read = nodeDatabases.map((database) => {
     const about = databases.length === 1 ? file : `${file}:${database.summary.database ?? '?'}`;
-    return { about, reading: detectRoleAndReadPositions(database) };
+    return { about, reading: readDumpPositions(database) };
   });
   return {
     nodes: read.flatMap(({ about, reading }) => (reading.status === 'known' ? [{ about, reading }] : [])),
@@ -99,7 +99,7 @@ async function readNodePositionsFromDump(ctx: BaseContext, file: string): Promis
 const PROTOCOLS = [canton, splice];
 
 /** Reads the database's positions with the first role that matches its tables. */
-function detectRoleAndReadPositions({ facts }: DumpSummaryAndFacts): Reading {
+function readDumpPositions({ facts }: DumpSummaryAndFacts): Reading {
   const readPositionsForEachDatabaseRole = ({ roles, positions }: Protocol) =>
     Object.keys(roles)
       .filter((role) => roles[role]?.kind === 'database')

@@ -5,7 +5,7 @@ import { openDecompressed } from '../decompressed-file.ts';
 import { FileUnreadable } from '../file-errors.ts';
 import { type Program, startProgram } from '../process/program.ts';
 import { type PostgresSource, parseConnection } from './connection.ts';
-import { assertNotReencodedOrRecompressed } from './dumps/converted.ts';
+import { assertNotConverted } from './dumps/converted.ts';
 import { decodeLatin1BytesAsUtf8, unescapeCopy } from './dumps/copy-text.ts';
 import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
 import { queryServerVersion, requireCompatiblePgDump } from './dumps/tool.ts';
@@ -46,7 +46,7 @@ export async function* readDumpRows(
     return yield* readArchiveRows(bytes, { tables, options, minor: head[TAR_HEADER_BYTES + MINOR_VERSION_OFFSET] });
   if (text.startsWith('\xfd7zXZ'))
     throw new UnsupportedDump('it is compressed by xz', 'Unpack it first: `xz -dk FILE`.');
-  assertNotReencodedOrRecompressed(head);
+  assertNotConverted(head);
   if (!/^\s*--/.test(text)) throw new NotADump('it does not begin like one');
   yield* parseCopyRows(bytes, tables);
 }

@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
-import { escapeAndTruncateLine } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/printable.ts';
 import { runProgram } from '../process/program.ts';
 import { KubectlFailed } from './errors.ts';
 
@@ -64,8 +64,5 @@ async function runKubectl(
     throw new KubectlFailed(argv.join(' '), `it did not end within ${TIMEOUT_SECONDS} s`);
   });
   if (status === 0 || isDenial(stdout.toString())) return stdout.toString();
-  throw new KubectlFailed(
-    argv.join(' '),
-    escapeAndTruncateLine(stderr.split('\n').at(-1) || `it exited with ${status}`),
-  );
+  throw new KubectlFailed(argv.join(' '), toPrintableLine(stderr.split('\n').at(-1) || `it exited with ${status}`));
 }

@@ -13,7 +13,7 @@ import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
-import { getOrCreateStuckCallSet } from '../../io/stuck-calls.ts';
+import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
 import { hasDiskFullCode, ignoreOrTranslateDiskErrors, translateDiskErrors } from '../disk-errors.ts';
@@ -49,7 +49,7 @@ export function createFolderDestination(
   const { wasSound = false, timer = systemTimer, files } = options;
   return withIdleTimeout(createFolderDestinationWithoutTimeout(path, { network, member, wasSound }, files), {
     timer,
-    stuck: getOrCreateStuckCallSet(path),
+    stuck: getStuckCalls(path),
   });
 }
 
@@ -67,7 +67,7 @@ function createFolderDestinationWithoutTimeout(
   let known: Promise<void> | undefined;
   const memberPrefix = getMemberPrefix(info.network, info.member);
   const tree = createFolderTree(`${path}/${memberPrefix}`, () =>
-    assertNoSymlinkAndStillMounted(path, memberPrefix, known !== undefined),
+    assertFolderSafe(path, memberPrefix, known !== undefined),
   );
   const vault = createTreeVault(tree);
   const assertCanaryExists = async (): Promise<void> => {
@@ -114,11 +114,7 @@ async function sweepUnfinishedFiles(tree: FolderTree): Promise<void> {
 }
 
 /** Refuses symbolic links, and a folder whose disk is no longer mounted. */
-async function assertNoSymlinkAndStillMounted(
-  path: string,
-  memberPrefix: string,
-  existedBefore: boolean,
-): Promise<void> {
+async function assertFolderSafe(path: string, memberPrefix: string, existedBefore: boolean): Promise<void> {
   const root = resolve(path, memberPrefix);
   const real = await translateDiskErrors(path, resolveRealPath(path));
   const realRoot = await translateDiskErrors(path, resolveRealPath(root));
@@ -172,7 +168,7 @@ async function putDeliverable(
 ): Promise<Stored> {
   // Remembers an error from reading our own data, so that it is not reported as a failure of the member's disk.
   let sourceError: unknown;
-  const recordAndRethrowSourceError = (error: unknown): never => {
+  const failFromSource = (error: unknown): never => {
     sourceError = error;
     throw error;
   };
@@ -180,11 +176,11 @@ async function putDeliverable(
     try {
       yield* body();
     } catch (error) {
-      recordAndRethrowSourceError(error);
+      failFromSource(error);
     }
   }
   const copyFromVault: ContentWriter<object> = async (file, path) => {
-    await files?.verifyDigestOnce(item).catch(recordAndRethrowSourceError);
+    await files?.verifyDigestOnce(item).catch(failFromSource);
     signal.throwIfAborted();
     await files?.copyVerifiedFile(item, path);
     await translateDiskErrors(tree.root, file.sync());

@@ -46,7 +46,7 @@ export class SealedFiles {
     const verifiedState = await this.verifyDigestOnce(item);
     const source = join(this.#tree.root, item.key);
     await copyFile(source, target);
-    if (formatInodeSizeAndMtime(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState)
+    if (formatFileStamp(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState)
       throw createChangedObjectError(item);
   }
 
@@ -62,11 +62,11 @@ export class SealedFiles {
         }
       });
       if (hash.digest('hex') !== sha256) throw createChangedObjectError({ key });
-      return formatInodeSizeAndMtime(stats);
+      return formatFileStamp(stats);
     } finally {
       await file.close();
     }
   }
 }
 
-const formatInodeSizeAndMtime = ({ ino, size, mtimeMs }: Stats): string => `${ino} ${size} ${mtimeMs}`;
+const formatFileStamp = ({ ino, size, mtimeMs }: Stats): string => `${ino} ${size} ${mtimeMs}`;

@@ -44,7 +44,7 @@ export async function fetchUsersDocument(api: LedgerApi, now: () => Date): Promi
     format: 'ledgerhold/canton-users/1',
     participant: participantId.startsWith('PAR::') ? participantId : `PAR::${participantId}`,
     at: toInstant(now()),
-    identityProviders: identityProviderConfigs.map(stripVersionAndEmptyFields),
+    identityProviders: identityProviderConfigs.map(normalizeResource),
     users,
     parties,
     packages: packageIds.toSorted(),
@@ -56,7 +56,7 @@ async function fetchUsersWithRights(api: LedgerApi): Promise<UsersDocument['user
   const readRights = async (user: z.infer<typeof Users>['users'][number]) => {
     const response = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
     // The user was deleted after it was listed.
-    return response === undefined ? [] : [{ user: stripVersionAndEmptyFields(user), rights: response.rights }];
+    return response === undefined ? [] : [{ user: normalizeResource(user), rights: response.rights }];
   };
   const all: UsersDocument['users'] = [];
   for await (const { users } of api.listPages('/v2/users', Users)) {
@@ -71,17 +71,16 @@ async function fetchLocalParties(api: LedgerApi, identityProviders: readonly str
   for (const provider of identityProviders) {
     const path = provider === '' ? '' : `?identity-provider-id=${encodeURIComponent(provider)}`;
     for await (const { partyDetails } of api.listPages(`/v2/parties${path}`, Parties)) {
-      for (const party of partyDetails)
-        if (party.isLocal === true) local.set(party.party, stripVersionAndEmptyFields(party));
+      for (const party of partyDetails) if (party.isLocal === true) local.set(party.party, normalizeResource(party));
     }
   }
   return [...local.values()];
 }
 
 /** Recursively removes `resourceVersion` and empty fields. */
-function stripVersionAndEmptyFields<Resource extends object>(resource: Resource): Resource {
+function normalizeResource<Resource extends object>(resource: Resource): Resource {
   const fields = Object.entries(resource).flatMap(([name, value]) => {
-    const normalized = isObject(value) ? stripVersionAndEmptyFields(value) : value;
+    const normalized = isObject(value) ? normalizeResource(value) : value;
     return name === 'resourceVersion' || isEmptyOrFalse(normalized) ? [] : [[name, normalized] as const];
   });
   return Object.fromEntries(fields) as Resource;

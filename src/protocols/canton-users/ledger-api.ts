@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
 import { tryParseJson } from '../../core/json.ts';
-import { escapeAndTruncateLine } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { createTokenProvider, type TokenProvider } from '../../io/oauth.ts';
 import type { NodePorts } from '../fetched.ts';
@@ -76,7 +76,7 @@ export function createLedgerApi(
   function toApiError(path: string, status: number, json: unknown): Error {
     const reported = Failure.safeParse(json).data;
     if (reported === undefined) return new NotLedgerApi(formatEndpoint(path), `it answers ${status}`);
-    return new LedgerApiFailed(formatEndpoint(path), escapeAndTruncateLine(`${reported.code}, ${reported.cause}`));
+    return new LedgerApiFailed(formatEndpoint(path), toPrintableLine(`${reported.code}, ${reported.cause}`));
   }
 
   function parseResponse<Schema extends z.ZodType>(path: string, schema: Schema, json: unknown): z.infer<Schema> {

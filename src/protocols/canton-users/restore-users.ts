@@ -38,7 +38,7 @@ export interface RestoreUsersOptions {
  * Creates the captured resources that a running participant is missing. Changes and removes nothing, so it is safe to
  * rerun after an interruption. Rejects with `OtherParticipant`, or an error of `LedgerApi`.
  */
-export async function restoreMissingUsersAndParties(
+export async function restoreMissingResources(
   api: LedgerApi,
   captured: UsersDocument,
   { dryRun, caughtUp, now }: RestoreUsersOptions,

@@ -3,7 +3,7 @@ import { buildInventoryNotes, type Inventory } from '../../core/rotation/invento
 import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../tables.ts';
-import { KEY_QUERIES, readPrivateAndKmsKeyIds } from './keys.ts';
+import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
 import { NODE_TABLE } from './positions.ts';
 
 const PACKAGES = 'par_daml_packages';
@@ -31,7 +31,7 @@ const QUERIES: readonly FactQuery[] = [
 export async function queryInventory(query: QueryFacts): Promise<Inventory & Partial<Pick<NodeKeys, 'kmsKeys'>>> {
   const facts = await query(QUERIES);
   return {
-    ...(await unlessUnclear(() => readPrivateAndKmsKeyIds(facts))),
+    ...(await unlessUnclear(() => readPrivateKeyIds(facts))),
     packages: await unlessUnclear(() => readPackages(facts)),
     ...(await unlessUnclear(() => queryKeySerials(facts, query))),
   };

@@ -15,7 +15,7 @@ export const KEY_QUERIES: readonly FactQuery[] = [
  * Lists the ids of a Canton node's private keys, whether stored in its database or in a KMS. Returns undefined if the
  * database is not a Canton node's. Throws `PositionUnclear`.
  */
-export function readPrivateAndKmsKeyIds(facts: Facts): NodeKeys | undefined {
+export function readPrivateKeyIds(facts: Facts): NodeKeys | undefined {
   if (!hasTable(facts, PRIVATE)) return undefined;
   const inDatabase = requireTableRows(facts, PRIVATE);
   const inKms = hasTable(facts, IN_KMS) ? requireTableRows(facts, IN_KMS) : [];

@@ -3,7 +3,7 @@ import type { Counter } from '../../core/sets/positions.ts';
 import {
   getRowsOfAllSchemas,
   PositionUnclear,
-  quoteAndTruncate,
+  quoteValue,
   requireInteger,
   requireSingleRow,
   requireTableRows,
@@ -15,7 +15,7 @@ import {
 function toMemberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): string {
   const bare = id.startsWith(`${prefix}::`) ? id.slice(prefix.length + 2) : id;
   if (!/^.+::1220[0-9a-f]{64}$/.test(bare)) {
-    throw new PositionUnclear(`${source} is ${quoteAndTruncate(id)}, not name::1220 and 64 hexadecimal digits`);
+    throw new PositionUnclear(`${source} is ${quoteValue(id)}, not name::1220 and 64 hexadecimal digits`);
   }
   return `${prefix}::${bare}`;
 }
@@ -167,6 +167,6 @@ const findMaxBigInt = (values: readonly bigint[]): bigint | undefined =>
 /** Parses a ledger offset of Splice's stores: hexadecimal text, padded with zeros to nine bytes. */
 function parseHexOffset(text: string, source: string): bigint {
   if (!/^[0-9a-f]{18}$/.test(text))
-    throw new PositionUnclear(`${source} is ${quoteAndTruncate(text)}, not 18 hexadecimal digits`);
+    throw new PositionUnclear(`${source} is ${quoteValue(text)}, not 18 hexadecimal digits`);
   return BigInt(`0x${text}`);
 }

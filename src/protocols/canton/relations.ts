@@ -67,11 +67,7 @@ export function readRecordTime(facts: Facts): Relations {
   return eventTime === undefined ? {} : { eventTime };
 }
 
-export function readSequencerBoundMembersAndPeers(
-  facts: Facts,
-  identity: string | null,
-  counters: readonly Counter[],
-): Relations {
+export function readSequencerRelations(facts: Facts, identity: string | null, counters: readonly Counter[]): Relations {
   const position = counters.find(({ name }) => name === 'position');
   // The oldest position from which a member can resubscribe: its last event must be later than the sequencer's
   // pruning bound (Canton's `SequencerReader`).

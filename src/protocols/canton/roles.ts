@@ -15,7 +15,7 @@ import {
   readAppSourceParticipants,
   readParticipantPruningBound,
   readRecordTime,
-  readSequencerBoundMembersAndPeers,
+  readSequencerRelations,
 } from './relations.ts';
 
 /** How to recognise the database of a role, and how to read it. */
@@ -73,7 +73,7 @@ export const sequencerReader: RoleReader = {
   whenEmpty: 'refuse',
   identity: (facts) => readNodeId('SEQ', facts),
   counters: readSequencerPosition,
-  relations: readSequencerBoundMembersAndPeers,
+  relations: readSequencerRelations,
 };
 
 /** An orderer with its own database. Without one, its blocks are in the sequencer's database. */

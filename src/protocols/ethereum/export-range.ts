@@ -4,7 +4,7 @@ import type { Keccak } from './blocks/keccak.ts';
 import { type BlockFindings, createBlockVerifier, type OnHeader } from './blocks/verify-blocks.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
-import { feedVerifierAndCountBytes } from './verify-file.ts';
+import { feedVerifier } from './verify-file.ts';
 
 /** The block range to export (`start` and `end` inclusive), and the hashes that it must match. */
 export interface ExpectedRange {
@@ -125,6 +125,6 @@ export async function verifyRangeFile(
   onHeader?: OnHeader,
 ): Promise<VerifiedRange> {
   const verifier = createBlockVerifier(keccak, 'auto', onHeader);
-  const length = await feedVerifierAndCountBytes(source, verifier);
+  const length = await feedVerifier(source, verifier);
   return requireFindingsMatchExpectedRange(verifier.report(), expected, length);
 }

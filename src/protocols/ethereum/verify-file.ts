@@ -25,15 +25,12 @@ export async function verifyChainFile(file: string, options: VerifyFileOptions):
   const { compression, bytes } = await openDecompressed(file);
   const seals = options.seals?.();
   const verifier = createBlockVerifier(options.keccak, options.rule, seals?.readBlock);
-  const length = await feedVerifierAndCountBytes(bytes(options.onRead ?? (() => {})), verifier);
+  const length = await feedVerifier(bytes(options.onRead ?? (() => {})), verifier);
   return { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) };
 }
 
 /** Resolves to the number of bytes. If the file itself is damaged, reading stops and the damage is a problem. */
-export async function feedVerifierAndCountBytes(
-  source: AsyncIterable<Uint8Array>,
-  verifier: BlockVerifier,
-): Promise<number> {
+export async function feedVerifier(source: AsyncIterable<Uint8Array>, verifier: BlockVerifier): Promise<number> {
   const splitter = createBlockSplitter(verifier.block);
   let length = 0;
   try {

@@ -9,7 +9,7 @@ import { findOwnAddressUsedByOtherActiveNode, type TwinNode } from './fence/twin
 import { createWalletRpc, ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { listSubscribedStreamsAndAssets } from './subscriptions.ts';
-import { callRpcForAddressGroups, exportKeysAndAddresses, readBalances, readUnlistedKeys } from './wallet.ts';
+import { callRpcForAddressGroups, exportWallet, readBalances, readUnlistedKeys } from './wallet.ts';
 import {
   ignoreDamagedWalletError,
   isEncrypted,
@@ -60,7 +60,7 @@ async function fetchKeysDocument(
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
   const info = await ignoreDamagedWalletError(rpc.call('getinfo', [], Info));
   const runtime = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
-  const listed = await exportKeysAndAddresses(node.name, rpc, parameters, copiedAddresses);
+  const listed = await exportWallet(node.name, rpc, parameters, copiedAddresses);
   const unlisted = await readUnlistedKeys(node.name, rpc, parameters, listed, node.addresses ?? []);
   const found = { ...listed, keys: [...listed.keys, ...unlisted] };
   const wallet = await readWalletInfoUnlessDamaged(rpc);

@@ -28,7 +28,7 @@ const MAX_POLLS = 10;
 const POLL_SECONDS = 0.5;
 
 /** Calls `read` until `isGood` accepts the result, for a few seconds at most. Resolves to the last result. */
-export async function pollUntilAcceptedOrReturnLast<T>(
+export async function pollBriefly<T>(
   signal: AbortSignal,
   read: () => Promise<T>,
   isGood: (value: T) => boolean,
@@ -57,7 +57,7 @@ export async function compareChainsWaitingForCatchUp(
     if (hash !== otherHash) return { state: 'forked', height, otherHeight };
     return { state: height < Math.min(target, otherHeight) ? 'behind' : 'level', height, otherHeight };
   };
-  return await pollUntilAcceptedOrReturnLast(signal, compareChainsOnce, ({ state }) => state === 'level');
+  return await pollBriefly(signal, compareChainsOnce, ({ state }) => state === 'level');
 }
 
 export function describeChainComparison(

@@ -6,7 +6,7 @@ import type { NodeCheck } from '../ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { createNoPrivateKeysError, listOwnedAndWatchedAddresses } from './wallet.ts';
+import { createNoPrivateKeysError, listWalletAddresses } from './wallet.ts';
 import { assertNodeCanWriteToFolder, isOnMemoryFileSystem } from './wallet-files.ts';
 import {
   isEncrypted,
@@ -23,7 +23,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
   isProbe: true,
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
-    const listed = await listOwnedAndWatchedAddresses(rpc);
+    const listed = await listWalletAddresses(rpc);
     const owned = [...listed.values()].filter(({ ismine, isscript }) => ismine && !isscript);
     const [first] = owned;
     if (first === undefined) throw await createNoPrivateKeysError(node.name, rpc);
@@ -35,7 +35,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
     return [
       { level: 'ok', text: `${node.name}: ${owned.length} private keys, ${scripts} multisig addresses` },
       ...(info === undefined ? [{ level: 'fail', ...describeDamagedWalletRisk(node.name) } as const] : []),
-      ...warnIfWalletLockedOrLockingSoon(node, info, ports.now()),
+      ...checkWalletLock(node, info, ports.now()),
       ...(watched === 0 ? [] : [reportWatchOnlyAddresses(node.name, watched)]),
       ...(newest === undefined ? [] : compareWalletCountsWithNewestSet(node.name, newest, owned.length, listed.size)),
     ];
@@ -45,7 +45,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
 /** How long before the wallet locks itself the warning starts. */
 const UNLOCK_WARNING_SECONDS = 7 * 86_400;
 
-function warnIfWalletLockedOrLockingSoon(
+function checkWalletLock(
   { name, blockchain }: MultiChainNode,
   info: WalletInfo | undefined,
   now: Date,

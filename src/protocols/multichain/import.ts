@@ -2,7 +2,7 @@ import { formatCount } from '../../core/format-count.ts';
 import type { KeysDocument } from './document.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
-import { type ListedAddress, listOwnedAndWatchedAddresses, splitIntoGroups } from './wallet.ts';
+import { type ListedAddress, listWalletAddresses, splitIntoGroups } from './wallet.ts';
 
 /** The keys and addresses to import into a wallet. */
 export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
@@ -26,9 +26,9 @@ const IMPORT_BATCH_SIZE = 500;
  * them. Rejects with `ImportIncomplete`, or an error of `rpc`; a rerun resumes. The timeout of `rpc` must cover a
  * rescan.
  */
-export async function importMissingEntriesAndRescan(name: string, rpc: WalletRpc, wallet: Wallet): Promise<Imported> {
-  const before = await listOwnedAndWatchedAddresses(rpc);
-  const others = await importMissingWatchOnlyAndMultisig(rpc, wallet, before);
+export async function importMissingEntries(name: string, rpc: WalletRpc, wallet: Wallet): Promise<Imported> {
+  const before = await listWalletAddresses(rpc);
+  const others = await importKeylessAddresses(rpc, wallet, before);
   const keys = await importMissingKeysWithRescan(rpc, wallet, before);
   const after = await listRescannedAddresses(name, rpc);
   assertImportComplete(name, wallet, after);
@@ -44,7 +44,7 @@ const isAddressOrMultisigScriptMissing = (
 ): boolean => (multisig === undefined ? !existing.has(address) : existing.get(address)?.hex === undefined);
 
 /** Imports watch-only and multisig addresses without a rescan. One rescan for all addresses follows later. */
-async function importMissingWatchOnlyAndMultisig(
+async function importKeylessAddresses(
   rpc: WalletRpc,
   { watchOnly, scripts }: Wallet,
   existing: ReadonlyMap<string, ListedAddress>,
@@ -94,9 +94,9 @@ const splitIntoBatchesByLabel = <T extends { readonly label?: string | undefined
  * after an interruption, does not trigger a rescan, but re-importing a known address does.
  */
 async function listRescannedAddresses(name: string, rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
-  const [first] = listAddressesNeedingRescan(await listOwnedAndWatchedAddresses(rpc));
+  const [first] = listAddressesNeedingRescan(await listWalletAddresses(rpc));
   if (first !== undefined) await rpc.callOnce('importaddress', [[first.address], first.account ?? '', true]);
-  const listed = await listOwnedAndWatchedAddresses(rpc);
+  const listed = await listWalletAddresses(rpc);
   const remaining = listAddressesNeedingRescan(listed).length;
   if (remaining > 0)
     throw new ImportIncomplete(name, `has not rescanned for ${formatCount(remaining, 'address', 'addresses')}`);

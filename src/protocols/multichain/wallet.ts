@@ -54,7 +54,7 @@ export async function listAllPages<Form extends z.ZodType>(
  * Lists every address that the wallet owns or watches; one created during the listing may be missing. Omits addresses
  * that `wallet.dat` has lost, which the node still lists but rejects queries about.
  */
-export async function listOwnedAndWatchedAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
+export async function listWalletAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
   const listed = await listAllPages(rpc, 'listaddresses', ListedAddress);
   return new Map(listed.filter(({ ismine, iswatchonly }) => ismine || iswatchonly).map((each) => [each.address, each]));
 }
@@ -73,18 +73,18 @@ type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
  * `copiedAddresses` are those owned by a copy of the wallet; their keys get `copied: true`. Rejects with
  * `KeyOfOtherAddress`, `NoPrivateKeys`, `WalletChanging` or `CopiedKeyMissing`.
  */
-export async function exportKeysAndAddresses(
+export async function exportWallet(
   node: string,
   rpc: WalletRpc,
   addressFormat: AddressFormat,
   copiedAddresses: readonly string[] = [],
 ): Promise<Wallet> {
   const keys = new Map<string, string>();
-  const listAddressesAndUnexportedKeys = async () => {
-    const listed = [...(await listOwnedAndWatchedAddresses(rpc)).values()];
+  const surveyAddresses = async () => {
+    const listed = [...(await listWalletAddresses(rpc)).values()];
     return { listed, missing: listed.filter((each) => isOwnKey(each) && !keys.has(each.address)) };
   };
-  let { listed, missing } = await listAddressesAndUnexportedKeys();
+  let { listed, missing } = await surveyAddresses();
   for (let round = 0; round < MAX_READ_ROUNDS; round += 1) {
     const params = missing.map(({ address }) => [address]);
     await rpc.callBatched('dumpprivkey', params, z.string(), (key, at) => {
@@ -93,7 +93,7 @@ export async function exportKeysAndAddresses(
       keys.set(address, key);
     });
     if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
-    ({ listed, missing } = await listAddressesAndUnexportedKeys());
+    ({ listed, missing } = await surveyAddresses());
     if (missing.length === 0)
       return withCopiedKeys(
         node,

@@ -30,8 +30,8 @@ type SynchronizerSequencers = z.infer<typeof DsoSequencers>['domainSequencers'];
 export async function fetchScanFacts(scanUrl: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
   const base = `${scanUrl.replace(/\/+$/, '')}/api/scan/v0`;
   const [active, listed] = await Promise.all([
-    fetchScanJsonOrUnavailableText(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
-    fetchScanJsonOrUnavailableText(`${base}/dso-sequencers`, DsoSequencers, http, signal),
+    fetchScanJson(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
+    fetchScanJson(`${base}/dso-sequencers`, DsoSequencers, http, signal),
   ]);
   const serial = typeof active === 'string' ? active : String(active.serial);
   if (typeof listed === 'string') return { serial, logicalSynchronizer: listed, migrationId: listed };
@@ -55,11 +55,9 @@ function selectActiveSynchronizer(listed: SynchronizerSequencers, activeSerial: 
   const migrations = candidates.flatMap(({ sequencers }) => sequencers.map(({ migrationId }) => migrationId));
   const migrationIds = migrations.filter((migrationId) => migrationId !== -1);
   return {
-    logicalSynchronizer: getOnlyValueOrUnavailableText(candidates.map(({ domainId }) => domainId)),
+    logicalSynchronizer: getOnlyScanValue(candidates.map(({ domainId }) => domainId)),
     migrationId:
-      migrations.length > 0 && migrationIds.length === 0
-        ? BY_SERIAL
-        : getOnlyValueOrUnavailableText(migrationIds.map(String)),
+      migrations.length > 0 && migrationIds.length === 0 ? BY_SERIAL : getOnlyScanValue(migrationIds.map(String)),
   };
 }
 
@@ -96,13 +94,13 @@ export function describeSynchronizerChange(
 const isFactAvailable = (value: string | undefined): value is string =>
   value !== undefined && !value.startsWith('unavailable: ');
 
-function getOnlyValueOrUnavailableText(values: readonly string[]): string {
+function getOnlyScanValue(values: readonly string[]): string {
   const [first, ...others] = new Set(values);
   if (first === undefined) return 'unavailable: Scan has none';
   return others.length === 0 ? first : `unavailable: Scan has ${others.length + 1}`;
 }
 
-async function fetchScanJsonOrUnavailableText<T extends z.ZodType>(
+async function fetchScanJson<T extends z.ZodType>(
   url: string,
   schema: T,
   http: Http,

@@ -9,7 +9,7 @@ import { type Document, readDocument } from '../documents.ts';
 import { readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getChainPrefix, getSignatureKey, getTombstoneKey, getTombstonesPrefix } from '../layout.ts';
 import { type ManifestLog, SETS } from '../manifest-log.ts';
-import { loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { resolveTrustedKeys } from '../trust.ts';
 import { verifyVault } from '../verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 import {
@@ -63,7 +63,7 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
       `${copy.vault.url} is a vault of ${format.network}, not of ${network}`,
       'Use another copy.',
     );
-  const trusts = await Promise.all([vault, copy.vault].map((each) => loadPinnedAndEndorsedKeys(each, publicKeys)));
+  const trusts = await Promise.all([vault, copy.vault].map((each) => resolveTrustedKeys(each, publicKeys)));
   const context = { ...request, trust: new Map(trusts.flatMap((each) => [...each])), keysNeeded: new Set<string>() };
   const branches = await readAllBranches(context, request.chains);
   const records = await planRecordChanges(vault, copy, branches);

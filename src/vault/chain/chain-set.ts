@@ -5,7 +5,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { readSealedManifestWithSignature } from '../manifest-log.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../manifests.ts';
-import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
+import { listDocumentNumbers } from '../numbered.ts';
 import { HISTORY } from './history.ts';
 
 /** A chain's history as of one manifest. */
@@ -38,7 +38,7 @@ export async function resolveChainManifestSelector(
     const candidates = chains.map((each) => `${each}/${rest}`);
     throw new NoSuchSet(selector, [], candidates);
   }
-  const seqs = await listDocumentNumbersAndGapStarts(vault, HISTORY.getPrefix(node));
+  const seqs = await listDocumentNumbers(vault, HISTORY.getPrefix(node));
   const read = async (n: number) => (await readSealedManifestWithSignature(vault, HISTORY, node, n))?.link.value;
   const findSeqOfSlot = async () => {
     for await (const manifest of mapLazilyInGrowingBatches(seqs.toReversed(), read, 1))

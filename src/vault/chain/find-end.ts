@@ -11,7 +11,7 @@ import {
 } from '../../core/chain/chain.ts';
 import { describeBacklog, type Observed } from '../../core/chain/observations.ts';
 import type { Vault } from '../../core/vault.ts';
-import { findAgreedEndAndBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
+import { agreeWithBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import type { Document } from '../documents.ts';
 import { readHistory } from './history.ts';
@@ -28,7 +28,7 @@ export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orpha
  * the chain. Changes nothing. Rejects with `AnotherChain`; with `ConsensusStalled`, also if one node prevents agreement
  * on every new block; or with `NodeBehind` if the monitor (the node that blocks are read from) is behind the backup.
  */
-export async function findAgreedEndAndOrphanedRecords(
+export async function findCanonicalEnd(
   vault: Vault,
   node: string,
   source: ChainSource,
@@ -42,7 +42,7 @@ export async function findAgreedEndAndOrphanedRecords(
     (await readHistory(vault, node, after)).entries.filter(({ canonical }) => canonical).map(({ record }) => record);
   const highest = (last?.number ?? -1) + source.blocksPerFile * FILES_PER_RUN;
   await assertSameGenesis(state.first?.value, source, signal);
-  const { evidence, backlog } = await findAgreedEndAndBacklog(source, last?.number ?? 0, highest, signal).catch(
+  const { evidence, backlog } = await agreeWithBacklog(source, last?.number ?? 0, highest, signal).catch(
     async (error: unknown) => {
       if (!(error instanceof NodeBehind) || last === null) throw error;
       const records = (await readCanonicalRecords()).map(({ value }) => value);

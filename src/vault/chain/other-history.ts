@@ -9,7 +9,7 @@ import type { Document } from '../documents.ts';
 import { findHeadSeq } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
-import { verifyManifestOrigin, verifyPreviousDigestAndUniqueSlot } from '../verify-log.ts';
+import { verifyManifestLink, verifyManifestOrigin } from '../verify-log.ts';
 import { HISTORY } from './history.ts';
 
 /**
@@ -34,7 +34,7 @@ export async function verifyChainManifestsOfOtherCopy(
       return verifyManifestOrigin(context, HISTORY, seq);
     });
     for (const [index, { manifest, findings: own }] of entries.entries()) {
-      const found = [...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, index + 1, before)];
+      const found = [...own, ...verifyManifestLink(context, manifest, index + 1, before)];
       before = manifest;
       if (before !== undefined) assertSameNetwork(vault, network, before.value.network);
       warnings.push(...found);

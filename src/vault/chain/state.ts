@@ -15,7 +15,7 @@ import {
 } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { readIfIntact } from '../summaries.ts';
-import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys } from '../trust.ts';
 import { HISTORY, readCitedRecord, readHistory } from './history.ts';
 
 /** A chain's history, added up. */
@@ -131,7 +131,7 @@ async function readSummarizedState(
     computeListingDigest(documents) === digest && documents.every(({ modifiedAt }) => modifiedAt <= stored.modifiedAt);
   if (!isUnchanged) return undefined;
   const { node, signer } = head.value;
-  if (!(await isSignedByTrustedKey(vault, await loadPinnedAndEndorsedKeys(vault, [signer]), summary))) return undefined;
+  if (!(await isSignedByTrustedKey(vault, await resolveTrustedKeys(vault, [signer]), summary))) return undefined;
   const manifests = await mapConcurrent(reorganisations, (seq) =>
     readIfIntact(vault, getChainManifestKey(node, seq), ChainManifest),
   );

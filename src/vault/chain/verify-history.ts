@@ -7,7 +7,7 @@ import type { Seal } from '../../core/seen.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
-import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
+import { listDocumentNumbers } from '../numbered.ts';
 import type { Trust } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../verify-bytes.ts';
@@ -17,8 +17,8 @@ import {
   readOrAddFinding,
   reportManifestNumberZero,
   type VerifyContext,
+  verifyManifestLink,
   verifyManifestOrigin,
-  verifyPreviousDigestAndUniqueSlot,
 } from '../verify-log.ts';
 import { listObjectSizes, verifySize } from '../verify-size.ts';
 import { HISTORY } from './history.ts';
@@ -96,7 +96,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const knownRecords = new Map<string, RecordWithManifestSeq>();
   /** Records that are part of the chain so far. */
   const canonical: RecordWithManifestSeq[] = [];
-  const countCanonicalAndOrphanedFiles = () => ({
+  const countFiles = () => ({
     files: known.files + canonical.length,
     orphaned: known.orphaned + knownRecords.size - canonical.length,
   });
@@ -106,14 +106,14 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   let before: Pick<Document<ChainManifest>, 'sha256'> | undefined = known.manifests.at(-1);
   let agreed: ChainAgreement | undefined;
   let branch: VerifiedHistory['branch'] = { head: undefined, records: [] };
-  const all = await listDocumentNumbersAndGapStarts(vault, HISTORY.getPrefix(node));
+  const all = await listDocumentNumbers(vault, HISTORY.getPrefix(node));
   findings.push(...reportManifestNumberZero(all, HISTORY.getKey(node, 0)));
   const seqs = all.filter((seq) => seq > known.manifests.length);
   const entries = await mapConcurrent(seqs, async (seq) => ({ seq, ...(await readManifestWithRecords(context, seq)) }));
   const { branchSeq = Number.POSITIVE_INFINITY } = options;
   const branchHead = entries.findLast(({ seq, manifest }) => seq <= branchSeq && manifest !== undefined)?.manifest;
   for (const { seq, manifest, findings: own, records, agreement } of entries) {
-    findings.push(...own, ...verifyPreviousDigestAndUniqueSlot(context, manifest, seq, before));
+    findings.push(...own, ...verifyManifestLink(context, manifest, seq, before));
     before = manifest;
     if (manifest === undefined) continue;
     const { value, sha256 } = manifest;
@@ -145,7 +145,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
       sha256,
       slot: value.slot,
       head: value.head,
-      ...countCanonicalAndOrphanedFiles(),
+      ...countFiles(),
     });
   }
   const sizes = await listObjectSizes(vault, getChainPrefix(node));
@@ -157,7 +157,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const report = {
     node,
     status: getWorstFindingStatus(findings),
-    ...countCanonicalAndOrphanedFiles(),
+    ...countFiles(),
     head,
     ...read,
     findings,

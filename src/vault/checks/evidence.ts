@@ -4,7 +4,7 @@ import { findLastGoodRestore } from '../../core/evidence/queries.ts';
 import { type Damage, type Evidence, SNAPSHOT_MISSING, type TaskFailure } from '../../core/evidence/record.ts';
 import type { Recovery } from '../../core/findings.ts';
 import { formatSetId } from '../../core/names.ts';
-import { findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
+import { findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
@@ -103,7 +103,7 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
   const command = formatTestCommand(node, await inspector.readRecovery(node));
   const toFinding = (set: string, why: string) =>
     toWarnFinding(`the restore test of ${set} did not pass: ${why}`, `Mend the cause, then run ${command}.`);
-  const { name = 'no step', text = '' } = findFirstWorstOrLastStep(drill?.steps ?? []) ?? {};
+  const { name = 'no step', text = '' } = findDecidingStep(drill?.steps ?? []) ?? {};
   if (drill?.outcome === 'failed')
     return [{ ...toFinding(drill.set, `${getStepLabel(name)}: ${text}`), alarm: 'DRILL_FAILED', code: drill.endedAt }];
   // A later test that could not run does not end the alarm.

@@ -16,7 +16,7 @@ import { readNewestDrill, type StoredDrill } from '../sets/drills.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import { findNewestAttemptSinceSlot } from '../sets/newest-attempt.ts';
 import type { Trust } from '../trust.ts';
-import { listKeyFingerprints, loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
 import type { SourceSet } from './fit.ts';
@@ -69,7 +69,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
   // Without a key, the vault's own keys still show damage and age. The answer is then at best `unknown`.
   const readTrust = memoize<void, Promise<Trust>>(async () => {
     const trust = await readGivenTrust();
-    return trust.size > 0 ? trust : loadPinnedAndEndorsedKeys(vault, await listKeyFingerprints(vault));
+    return trust.size > 0 ? trust : resolveTrustedKeys(vault, await listKeyFingerprints(vault));
   });
   const readStoredEvidence = memoize(async (name: string) =>
     readEvidence({ vault, network: undefined, trust: await readTrust() }, name, now),

@@ -19,12 +19,7 @@ import type { LogComparison } from '../members/compare-logs.ts';
 import { readRetentionSummary } from '../sets/summary.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
-import {
-  assertCopiesMatch,
-  type CopyContext,
-  copyObjectOrMarkDamaged,
-  copySignatureAndDocument,
-} from './copy-object.ts';
+import { assertCopiesMatch, type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
 import { hasChanged, wasWrittenAfter } from './inspect-copy.ts';
 
 export interface BackupCopyContext extends CopyContext {
@@ -68,7 +63,7 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
       postponed = tombstone;
     } else if (tombstone !== undefined && (!wasCopied || context.recheck !== undefined))
       await copySignedDocument(pass, tombstone, wasCopied);
-    await copyManifestAndLeases(pass, manifest);
+    await copyClosingDocuments(pass, manifest);
     if (postponed === undefined || isExpired || tombstone !== undefined || countDamage() > damagedBefore) continue;
     await copySignedDocument(pass, postponed, false);
     postponed = undefined;
@@ -105,7 +100,7 @@ export async function copyChainBackups(context: BackupCopyContext, node: string,
     for (const key of await copyCitedObjects(pass, HISTORY, manifest, false)) context.damaged.add(key);
     // The observations of the validators, which no manifest cites.
     if (seq > heads.theirs) await copyUnderPrefix(context, HISTORY.getRunsPrefix(node, slot));
-    await copyManifestAndLeases(pass, manifest);
+    await copyClosingDocuments(pass, manifest);
   }
 }
 
@@ -203,7 +198,7 @@ async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, m
 }
 
 /** The leases come last, because one that says "sealed" needs its manifest. */
-async function copyManifestAndLeases(pass: Pass, manifest: Document<Manifest | ChainManifest>): Promise<void> {
+async function copyClosingDocuments(pass: Pass, manifest: Document<Manifest | ChainManifest>): Promise<void> {
   const { node, seq, slot } = manifest.value;
   await copySignedDocument(pass, manifest, seq <= pass.heads.theirs);
   if (seq >= pass.heads.theirs) await copyUnderPrefix(pass, getLeasesPrefix(node, slot));
@@ -219,9 +214,9 @@ async function copySignedDocument(
   const { key, sha256 } = document;
   const signatureKey = getSignatureKey(key, sha256);
   const copy = wasCopied ? await pass.findCopy(key) : undefined;
-  if (copy === undefined) return copySignatureAndDocument(pass, document);
+  if (copy === undefined) return copyWithSignature(pass, document);
   if (pass.recheck === undefined) return;
-  if ((await pass.findCopy(signatureKey)) === undefined) return copySignatureAndDocument(pass, document);
+  if ((await pass.findCopy(signatureKey)) === undefined) return copyWithSignature(pass, document);
   if (pass.recheck !== 'documents') return;
   if ((await hashObject(pass.to, key)) !== sha256) pass.damagedCopies.add(key);
   // Two signatures of the same bytes may differ, and both be valid.

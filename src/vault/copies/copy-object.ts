@@ -110,7 +110,7 @@ export async function assertCopiesMatch(
 }
 
 /** Copies a document's signature, then the document. A missing signature is damage. Throws `CopiesDiffer`. */
-export async function copySignatureAndDocument(
+export async function copyWithSignature(
   context: CopyContext,
   { key, bytes, sha256 }: Document<unknown>,
 ): Promise<void> {

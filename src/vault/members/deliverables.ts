@@ -70,7 +70,7 @@ export async function* readDeliveryUnits(
       prefetchUnits(seq, 1);
       const unit = await ahead.shift();
       if (unit === undefined) {
-        if (await hasNoManifestAtOrAfterSeq(vault, node, seq)) return;
+        if (await endsBeforeSeq(vault, node, seq)) return;
         // The manifest was missing when read but exists now, so the prefetched later ones may be stale too.
         ahead.length = 0;
         continue;
@@ -101,7 +101,7 @@ export async function assertManifestUnchanged(
 }
 
 /** Whether the history ends before this number. Rejects with `HistoryDamaged` if only this manifest is missing. */
-async function hasNoManifestAtOrAfterSeq(vault: Vault, node: string, seq: number): Promise<boolean> {
+async function endsBeforeSeq(vault: Vault, node: string, seq: number): Promise<boolean> {
   const key = HISTORY.getKey(node, seq);
   // The listing includes manifest `seq`, which may have been sealed after we tried to read it.
   for await (const existing of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
@@ -165,7 +165,7 @@ async function readDeliveryUnitOfManifest(
 }
 
 /** The format and the public keys with their endorsements. They make a member's copy a vault that can be verified. */
-export async function* readFormatAndPublicKeyFiles(vault: Vault): AsyncGenerator<Deliverable> {
+export async function* readVaultMetadata(vault: Vault): AsyncGenerator<Deliverable> {
   const format = await vault.get(FORMAT_KEY);
   if (format !== undefined) yield toDeliverableDocument(FORMAT_KEY, format);
   for await (const { key } of vault.list('keys/')) {

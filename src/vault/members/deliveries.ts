@@ -166,12 +166,7 @@ export async function appendReceipt(
       delivered,
       cursors,
       totals: addDeliveryTotals(before.totals, delivered),
-      trust: [
-        ...new Set([
-          ...(currentReceipt?.trust ?? []),
-          ...delivered.map(({ key }) => key).filter(isFormatOrPublicKeyFileKey),
-        ]),
-      ],
+      trust: [...new Set([...(currentReceipt?.trust ?? []), ...delivered.map(({ key }) => key).filter(isMetadataKey)])],
       begun: [...new Set(begun.map(([, each]) => each.receipt))].toSorted((a, b) => a - b),
       signer: await storeSignerPublicKey(vault, signer),
     });
@@ -188,7 +183,7 @@ export async function appendReceipt(
   }
 }
 
-const isFormatOrPublicKeyFileKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
+const isMetadataKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
 
 type Cursors = DeliveredState['cursors'];
 

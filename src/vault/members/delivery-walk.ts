@@ -15,7 +15,7 @@ import {
   type DeliveryUnit,
   isDamageError,
   readDeliveryUnits,
-  readFormatAndPublicKeyFiles,
+  readVaultMetadata,
 } from './deliverables.ts';
 import { hashDestinationUrl, hasReceiptForDestination } from './deliveries.ts';
 import type { MemberDeliverySession } from './delivery-session.ts';
@@ -58,7 +58,7 @@ export async function deliverChains(
   bounds: DeliverBounds,
   reportComparison?: ReportComparison,
 ): Promise<unknown[]> {
-  const hasReachedTimeOrObjectLimit = () =>
+  const hasReachedLimit = () =>
     (bounds.until !== undefined && ports.clock.now() >= bounds.until) || session.count >= (bounds.objects ?? Infinity);
   const damages: unknown[] = [];
   const deferDamage = (work: Promise<void>) =>
@@ -69,7 +69,7 @@ export async function deliverChains(
   const context: DeliveryContext = {
     ...ports,
     share: session,
-    isFull: hasReachedTimeOrObjectLimit,
+    isFull: hasReachedLimit,
     trusted: new Set(),
     concurrency: bounds.concurrency ?? FILE_CONCURRENCY,
   };
@@ -77,14 +77,14 @@ export async function deliverChains(
   const here = damages.find((error) => error instanceof VaultOutdated);
   const outdated = (await reportComparison?.(here)) ?? here;
   if (outdated !== undefined) return [outdated];
-  await deferDamage(sendFormatAndPublicKeys(context));
+  await deferDamage(sendVaultMetadata(context));
   // Stop if the public keys or other initial files are damaged: without them, the member could verify nothing.
   if (damages.length > 0) return damages;
   for (const node of await listVaultSubfolderNames(ports.vault, 'chain')) {
     if (session.isActive && session.isSubscribed(node)) await deferDamage(deliverChain(context, node));
     await session.closed;
     ports.signal.throwIfAborted();
-    if (hasReachedTimeOrObjectLimit()) break;
+    if (hasReachedLimit()) break;
   }
   return damages;
 }
@@ -151,7 +151,7 @@ async function detectForeignHistoryByWriting(
     await writeMarker('again');
     return undefined;
   }
-  for await (const format of readFormatAndPublicKeyFiles(vault)) {
+  for await (const format of readVaultMetadata(vault)) {
     const stored = await session.uploadIfMissing({ ...format, asClaim: true });
     if (stored === undefined || stored.outcome === 'written') return undefined;
     if (!wasOther && (await vault.stat(getMarkerKey('again'))) !== undefined) return undefined;
@@ -179,7 +179,7 @@ async function readFirstManifestUnlessDamaged(
  * one before it. Rejects with the damage it meets, after sealing everything before it.
  */
 async function deliverChain(context: DeliveryContext, node: string): Promise<void> {
-  const { vault, share, isFull: hasReachedTimeOrObjectLimit, trusted, concurrency } = context;
+  const { vault, share, isFull: hasReachedLimit, trusted, concurrency } = context;
   const limit = pLimit(concurrency);
   const inFlight: { readonly unit: DeliveryUnit; readonly sent: Promise<boolean> }[] = [];
   const failures: unknown[] = [];
@@ -196,14 +196,14 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
     if (cursor !== undefined && cursor.seq !== position?.seq) await assertManifestUnchanged(vault, node, cursor);
     for await (const unit of readDeliveryUnits(vault, node, position)) {
       // A new signer's key must arrive before what it signs.
-      if (!trusted.has(unit.signer)) await sendFormatAndPublicKeys(context);
+      if (!trusted.has(unit.signer)) await sendVaultMetadata(context);
       trusted.add(unit.signer);
       const sent = sendUnitExceptManifest(context, unit, limit);
       // `finishOldestUnit` handles a rejection later.
       sent.catch(() => {});
       inFlight.push({ unit, sent });
       if (inFlight.length >= concurrency) await finishOldestUnit();
-      if (hasReachedTimeOrObjectLimit() || failures.length > 0 || !share.isActive) break;
+      if (hasReachedLimit() || failures.length > 0 || !share.isActive) break;
     }
   } catch (error) {
     failures.push(error);
@@ -225,8 +225,8 @@ async function queueManifestWhenSent(
   if (isComplete && share.isActive) share.queueManifestUpload(unit);
 }
 
-async function sendFormatAndPublicKeys({ vault, share, trusted }: DeliveryContext): Promise<void> {
-  for await (const item of readFormatAndPublicKeyFiles(vault)) {
+async function sendVaultMetadata({ vault, share, trusted }: DeliveryContext): Promise<void> {
+  for await (const item of readVaultMetadata(vault)) {
     await share.uploadIfMissing(item);
     const [, signer] = /^keys\/([0-9a-f]{64})\.pem$/.exec(item.key) ?? [];
     if (signer !== undefined) trusted.add(signer);
@@ -235,7 +235,7 @@ async function sendFormatAndPublicKeys({ vault, share, trusted }: DeliveryContex
 
 /** Sends a unit except for its manifest and signature. Resolves to false if it was not sent completely. */
 async function sendUnitExceptManifest(
-  { share, isFull: hasReachedTimeOrObjectLimit }: DeliveryContext,
+  { share, isFull: hasReachedLimit }: DeliveryContext,
   unit: DeliveryUnit,
   limit: LimitFunction,
 ): Promise<boolean> {
@@ -244,7 +244,7 @@ async function sendUnitExceptManifest(
   const results = await Promise.allSettled(
     items.map((item) =>
       limit(async () => {
-        if (hasReachedTimeOrObjectLimit()) return !share.isWantedAndMissing(item);
+        if (hasReachedLimit()) return !share.isWantedAndMissing(item);
         await share.uploadIfMissing(item);
         return true;
       }),

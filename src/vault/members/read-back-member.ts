@@ -29,7 +29,7 @@ const IDLE: ReadBackSummary = { outcome: 'idle', objects: 0, bytes: 0 };
  * Reads the files that are due at a member, if the member allows it, and compares their SHA-256 with the receipts. A
  * difference suspends the member. Writes nothing at the member. Rejects with errors on our side.
  */
-export async function readBackAndVerifyMemberFiles(
+export async function readBackMemberFiles(
   ports: ReadBackPorts,
   member: Member,
   bounds: ReadBounds,

@@ -75,7 +75,7 @@ export async function readMemberStatusWithEstimate(
   now = new Date(),
 ): Promise<MemberStatus> {
   const summary = await readMemberSummary(vault, member, heads);
-  const { deliveredBlocks, totalBlocks } = sumDeliveredAndTotalBlocks(summary.chains);
+  const { deliveredBlocks, totalBlocks } = sumBlockProgress(summary.chains);
   const isUnderWay = deliveredBlocks < totalBlocks && isBeingDelivered(summary, now);
   const rate = isUnderWay ? await estimateDeliveredBlocksPerSecond(vault, member) : undefined;
   return { ...summary, estimateSeconds: rate === undefined ? null : Math.ceil((totalBlocks - deliveredBlocks) / rate) };
@@ -106,7 +106,7 @@ export async function readMemberSummary(vault: Vault, member: Member, heads?: Ch
   const chains = await Promise.all(
     wanted.map(([node, newest]) => readChainLag(vault, node, newest, getFullyDeliveredPosition(cursors[node], member))),
   );
-  const { deliveredBlocks, totalBlocks } = sumDeliveredAndTotalBlocks(chains);
+  const { deliveredBlocks, totalBlocks } = sumBlockProgress(chains);
   return {
     member,
     totals,
@@ -118,7 +118,7 @@ export async function readMemberSummary(vault: Vault, member: Member, heads?: Ch
 }
 
 /** Sums over all chains the blocks that the member has, and the blocks that are backed up. */
-const sumDeliveredAndTotalBlocks = (chains: readonly ChainLag[]) => ({
+const sumBlockProgress = (chains: readonly ChainLag[]) => ({
   deliveredBlocks: chains.reduce((sum, { block }) => sum + (block ?? -1) + 1, 0),
   totalBlocks: chains.reduce((sum, { head }) => sum + (head ?? -1) + 1, 0),
 });

@@ -54,7 +54,7 @@ const MEMBER_CONCURRENCY = 16;
  * Finds every member with receipts or proofs. Call this before reading anything else: everything that these receipts
  * mention is then in the vault already.
  */
-export async function listNewestReceiptAndReadBackSeqs(vault: Vault): Promise<MemberHeads[]> {
+export async function listMemberHeads(vault: Vault): Promise<MemberHeads[]> {
   const names = new Set([
     ...(await listVaultSubfolderNames(vault, 'deliveries')),
     ...(await listVaultSubfolderNames(vault, 'proofs')),

@@ -53,7 +53,7 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
         findings.push(
           createViolation('LINK_BROKEN', document.key, `${document.key} does not refer to the document before it`),
         );
-      const foreign = document === undefined ? undefined : checkMemberSeqAndNetwork(context, member, seq + n, document);
+      const foreign = document === undefined ? undefined : checkDocumentPlace(context, member, seq + n, document);
       if (foreign !== undefined) findings.push(foreign);
       const ownedDocument = foreign === undefined ? document : undefined;
       yield { document: ownedDocument, before, findings };
@@ -80,7 +80,7 @@ async function findNextExistingSeq<T extends MemberDocument>(
   return seq;
 }
 
-function checkMemberSeqAndNetwork<T extends MemberDocument & { readonly network: string }>(
+function checkDocumentPlace<T extends MemberDocument & { readonly network: string }>(
   { network }: MemberVerifyContext,
   member: string,
   seq: number,

@@ -9,7 +9,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Document } from '../documents.ts';
 import { readDocument } from '../documents.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
-import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
+import { listDocumentNumbers } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { computeSelfDigest } from './members.ts';
 
@@ -29,7 +29,7 @@ export async function verifyMemberVersions(
 ): Promise<VerifiedRegistry> {
   const findings: Finding[] = [];
   const versions = new Map<number, Member>();
-  const read = await mapConcurrent(await listDocumentNumbersAndGapStarts(vault, getMembersPrefix(id)), async (n) => {
+  const read = await mapConcurrent(await listDocumentNumbers(vault, getMembersPrefix(id)), async (n) => {
     const own: Finding[] = [];
     const key = getMemberKey(id, n);
     return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, Member)) };

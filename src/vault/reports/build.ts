@@ -3,7 +3,7 @@ import { toInstant } from '../../core/names.ts';
 import { createTimeFormatter, type Period } from '../../core/report/period.ts';
 import { pickWorstResult, type Report, type ReportPolicy, truncateText } from '../../core/report/report.ts';
 import type { Vault } from '../../core/vault.ts';
-import { loadPinnedAndEndorsedKeys, toFingerprint } from '../trust.ts';
+import { resolveTrustedKeys, toFingerprint } from '../trust.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
 import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';
 import { assessEncryption } from './encryption.ts';
@@ -32,7 +32,7 @@ export async function buildVaultReport(options: ReportOptions): Promise<Report> 
   const nodes = isReadable ? await readNodeBackups(vault, verified, policy, options.period) : [];
   const period = options.skipsTimeBeforeFirstBackup === true ? skipEmptyStart(options.period, nodes) : options.period;
   const timeZone = policy?.timeZone ?? 'UTC';
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   const formatTime = createTimeFormatter(timeZone);
   const facts: ReportFacts = { ...options, period, now: now.getTime(), trust, formatTime, verified, nodes };
   const assessed = [

@@ -1,5 +1,5 @@
 import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
-import { type ChainSettings, getIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
+import { type ChainSettings, getChainIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
 import type { Objective } from '../../core/report/loss.ts';
 import type { ReportPolicy } from '../../core/report/report.ts';
 import { readDocument } from '../documents.ts';
@@ -9,7 +9,7 @@ import type { ReportedBackup, ReportedNode, ReportFacts } from './backups.ts';
 
 const toMaxLoss = (enabled: boolean, everySeconds: number): number | null =>
   enabled ? getMaxLossSeconds(everySeconds) * 1000 : null;
-const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getIntervalSeconds(settings));
+const toChainMaxLoss = (settings: ChainSettings) => toMaxLoss(settings.enabled, getChainIntervalSeconds(settings));
 
 /**
  * A node's objectives over time: as its manifests and schedule records have them, until a chain's settings take over.
@@ -57,7 +57,10 @@ function guessObjectives(
 ): Objective[] {
   if (configured === undefined) return [];
   const { enabled } = configured.chain ?? configured;
-  const maxLoss = toMaxLoss(true, configured.chain ? getIntervalSeconds(configured.chain) : configured.everySeconds);
+  const maxLoss = toMaxLoss(
+    true,
+    configured.chain ? getChainIntervalSeconds(configured.chain) : configured.everySeconds,
+  );
   const lastRun = backups.findLast(({ isScheduled }) => isScheduled)?.sealedAt;
   if (enabled || typeof next?.maxLoss === 'number') return [{ since: -Infinity, maxLoss }];
   const off = { since: lastRun ?? -Infinity, maxLoss: null };

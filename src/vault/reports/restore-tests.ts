@@ -1,6 +1,6 @@
 import { formatCount } from '../../core/format-count.ts';
 import { buildControl, buildRow, type Control, type RowParts } from '../../core/report/report.ts';
-import { DrillRecord, findFirstWorstOrLastStep } from '../../core/sets/drill.ts';
+import { DrillRecord, findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
@@ -55,7 +55,7 @@ async function judgeTests(facts: ReportFacts, node: ReportedNode): Promise<RowPa
     basis: isSigned ? 'verified' : 'unknown',
     text: `${count} in the period. The last, of ${set} on ${formatTime(last.value.endedAt)}, ${ending}.`,
     details: others.toReversed().map(({ value }) => {
-      const step = findFirstWorstOrLastStep(value.steps);
+      const step = findDecidingStep(value.steps);
       return `${formatTime(value.endedAt)}, ${value.set}, ${value.outcome}${step ? `: ${getStepLabel(step.name)}: ${step.text}` : ''}`;
     }),
     figures: {

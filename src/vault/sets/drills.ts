@@ -6,7 +6,7 @@ import { putSigned, readDocument } from '../documents.ts';
 import { recordResults } from '../evidence.ts';
 import { getDrillKey, getDrillsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Signs a drill's record, stores it after the newest one, and adds its outcome to the evidence. Resolves to its key. */
@@ -21,7 +21,7 @@ export async function recordDrill(
   let n = (await findNewestDrillNumber(vault, node)) + 1;
   // If another drill takes the number first, try the next one.
   while (!(await putSigned(vault, signer, getDrillKey(node, n), record)).won) n += 1;
-  const trust = await loadPinnedAndEndorsedKeys(vault, [await signer.publicKeyPem(), ...publicKeys]);
+  const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem(), ...publicKeys]);
   const clock = { now: () => new Date(endedAt) };
   await recordResults({ vault, network, trust, signer, clock, by: 'restore test' }, node, toRestoreResults(drill));
   return getDrillKey(node, n);

@@ -20,8 +20,8 @@ import {
   type VerifiedLog,
   type VerifyContext,
   verifyLogEntry,
+  verifyManifestLink,
   verifyManifestLog,
-  verifyPreviousDigestAndUniqueSlot,
 } from '../verify-log.ts';
 import { listObjectSizes } from '../verify-size.ts';
 import { listOpenSeqs } from './kept.ts';
@@ -30,10 +30,7 @@ import { EXPIRED_PER_SUMMARY, readRetentionSummary } from './summary.ts';
 type LogContext = Omit<VerifyContext, 'slots'>;
 
 /** Like `verifyOpenLog`, with the node's newest summary. Also verifies the backups with these ids, even expired ones. */
-export async function verifyLogOfKeptAndNamedSets(
-  context: LogContext,
-  ids: readonly string[] = [],
-): Promise<VerifiedLog> {
+export async function verifyOpenLogWith(context: LogContext, ids: readonly string[] = []): Promise<VerifiedLog> {
   const { vault, node, trust } = context;
   const named = ids.filter((id) => id.startsWith(`${node}/`)).map((id) => Number(id.slice(node.length + 1)));
   return verifyOpenLog(context, await readRetentionSummary(vault, node, { trust }), named);
@@ -74,7 +71,7 @@ async function addLinkFindings({ vault, node }: LogContext, entries: readonly Lo
   });
   const slots = new Map<string, number>();
   return entries.map((entry, index) => {
-    const found = verifyPreviousDigestAndUniqueSlot({ slots }, entry.manifest, entry.seq, predecessors[index]);
+    const found = verifyManifestLink({ slots }, entry.manifest, entry.seq, predecessors[index]);
     // The first manifest has no predecessor, so its link is verified already.
     return entry.seq === 1 ? entry : { ...entry, findings: [...entry.findings, ...found] };
   });

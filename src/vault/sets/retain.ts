@@ -18,8 +18,8 @@ import type { Artifact } from '../../core/sets/receipts.ts';
 import {
   decideRetention,
   findTimeForHolds,
+  type KeptSet,
   type RetainableSet,
-  type Retained,
   type RetentionPolicy,
 } from '../../core/sets/retention.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
@@ -38,7 +38,7 @@ import { readVaultFormat } from '../format.ts';
 import type { InspectedFiles } from '../inspect-files.ts';
 import { getAttemptPrefix, getChunksPrefix, getSnapshotCopyKey } from '../layout.ts';
 import { readTombstone, type StoredManifest, type StoredSet } from '../manifests.ts';
-import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
+import { resolveTrustedKeys, type Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-chunks.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 import {
@@ -92,7 +92,7 @@ export interface LiveSet extends RetainableSet, SetWithSnapshots {
 export interface RetentionPlan {
   readonly node: string;
   /** Newest first. */
-  readonly sets: readonly Retained<LiveSet>[];
+  readonly sets: readonly KeptSet<LiveSet>[];
   /**
    * Sets with missing or changed artifacts, or snapshots of volumes (`key` is then `ManagedVolumeSnapshot.id`). They stay: a tombstone
    * would hide the damage.
@@ -120,7 +120,7 @@ export const RetentionRefused = defineError('RetentionRefused', 'violation');
  */
 export async function planRetention(request: RetentionRequest): Promise<RetentionPlan> {
   const { vault, node, publicKeys } = request;
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   const summary = await readRetentionSummary(vault, node, { trust, isOwnOnly: true });
   const plan = await planRetentionSinceSummary(request, trust, summary);
   // Another process may have expired a set between the reading of its manifest and the listing of its files.
@@ -257,7 +257,7 @@ async function decideSets(request: RetentionRequest, { all, sizes, store, trust,
     isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
   }));
   const refusals = listDeletionRefusals({ network, store: { ...store, role }, backups, evidence });
-  const decided = wanted.map((each): Retained<LiveSet> => {
+  const decided = wanted.map((each): KeptSet<LiveSet> => {
     const { seq, stored } = each.set;
     const isKeptInFirst = role === 'second' && stored.tombstone === undefined;
     const reasons = isKeptInFirst ? ['the first vault keeps it'] : refusals.get(seq);

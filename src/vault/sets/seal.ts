@@ -98,7 +98,7 @@ async function appendManifestUnlessSlotSealed(
     const existing = await findSlotManifest(vault, SETS, unnumbered, newestSeqAtClaim);
     if (existing !== undefined) return existing;
     const head = await readHeadManifest(vault, SETS, unnumbered.node);
-    await assertNoIdentityChangeOrDataLoss(unnumbered, captured, vault);
+    await assertContinuesLastSet(unnumbered, captured, vault);
     await recordRollbackIfPositionFell({ vault, clock }, unnumbered, newestSeqAtClaim);
     const facts = { ...unnumbered.facts, ...buildRecipientsChangeFact(unnumbered, head?.value) };
     const manifest = Manifest.parse({
@@ -194,7 +194,7 @@ interface CapturedFrom {
 }
 
 /** Throws if an identity has changed, or a counter shows data loss, compared with the newest set that has it. */
-async function assertNoIdentityChangeOrDataLoss(
+async function assertContinuesLastSet(
   { facts, reason, node }: UnnumberedManifest,
   { from, losses }: CapturedFrom,
   vault: Vault,

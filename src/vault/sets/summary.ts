@@ -5,7 +5,7 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getManifestKey, getTombstonesPrefix } from '../layout.ts';
 import { readIfIntact } from '../summaries.ts';
-import { isSignedByTrustedKey, loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys, type Trust } from '../trust.ts';
 
 /** Retention writes a new summary when this many more backups have expired. */
 export const EXPIRED_PER_SUMMARY = 32;
@@ -64,6 +64,6 @@ async function readSummaryIfValid(
   if (isOwnOnly && value.vault !== computeVaultDigest(vault)) return undefined;
   const manifest = await readIfIntact(vault, getManifestKey(node, value.seq), Manifest);
   if (manifest?.sha256 !== value.manifest) return undefined;
-  const keys = trust ?? (await loadPinnedAndEndorsedKeys(vault, [manifest.value.signer]));
+  const keys = trust ?? (await resolveTrustedKeys(vault, [manifest.value.signer]));
   return (await isSignedByTrustedKey(vault, keys, summary)) ? value : undefined;
 }

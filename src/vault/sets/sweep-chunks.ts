@@ -23,7 +23,7 @@ export async function deleteUnreferencedChunks(
 ): Promise<number> {
   const stored = await Array.fromAsync(vault.list(getChunksPrefix(node)));
   if (stored.length === 0) return 0;
-  const cited = await listCitedChunksAndRuns(vault, node, summary, kept);
+  const cited = await listChunksInUse(vault, node, summary, kept);
   if (cited === undefined) return 0;
   let bytes = 0;
   for (const [attempt, pieces] of Map.groupBy(stored, ({ key }) => getChunkRunPrefix(node, key))) {
@@ -34,7 +34,7 @@ export async function deleteUnreferencedChunks(
 }
 
 /** Chunks of sets that have not expired, and the runs of all that may have chunks. Undefined if one of them cannot be read. */
-async function listCitedChunksAndRuns(
+async function listChunksInUse(
   vault: Vault,
   node: string,
   summary: RetentionSummary | undefined,

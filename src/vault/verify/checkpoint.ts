@@ -1,7 +1,7 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/checkpoint.ts';
 import type { Clock } from '../../core/ports.ts';
-import { loadPinnedAndEndorsedKeys } from '../trust.ts';
+import { resolveTrustedKeys } from '../trust.ts';
 import { computeListingDigest, createCachedDocumentListing, type Listing } from './listing.ts';
 import { buildMemberCheckpoints } from './members-since.ts';
 import { withReadCache } from './read-cache.ts';
@@ -91,7 +91,7 @@ async function isCheckpointUsable(
   // A checkpoint has no results for older sets, so a vault with sets can use it only to verify the newest. Without
   // sets, a byte-level verification can use it only if the checkpoint's run also read the chain files.
   if (hasSets ? newest !== true : depth === 'bytes' && !previous.filesRead) return false;
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   if (!previous.signers.every((signer) => trust.has(signer))) return false;
   return (
     Buffer.compare(

@@ -12,7 +12,7 @@ import {
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { isRdsSnapshotArtifact } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readDumpSummaryAndFacts } from '../../io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
 import { openDecodedArtifactStream } from '../artifact.ts';
@@ -126,8 +126,8 @@ async function readArtifactPositions(
     const reader: ContentReader | undefined =
       content === PGBACKREST_BACKUP ? parsePgBackRestReading : protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
-    if (reader !== undefined) return await parseBufferedThenWipe(opened, reader);
-    const { facts } = await readDumpSummaryAndFacts(content, opened, protocol.positions.queries);
+    if (reader !== undefined) return await parseSecretArtifact(opened, reader);
+    const { facts } = await summarizeDump(content, opened, protocol.positions.queries);
     const reading = protocol.positions.read(role, facts);
     if (reading.status !== 'refused') return reading;
     findings.push(createViolation('DATABASE_REFUSED', key, reading.reason));
@@ -147,7 +147,7 @@ async function readArtifactPositions(
 }
 
 /** Reads a small artifact at once. It may have private keys, so our copies are overwritten afterwards. */
-async function parseBufferedThenWipe(
+async function parseSecretArtifact(
   artifactStream: AsyncIterable<Uint8Array>,
   parseReading: (bytes: Uint8Array) => Reading,
 ): Promise<Reading> {

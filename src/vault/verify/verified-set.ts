@@ -27,11 +27,7 @@ export interface VerifySetOptions {
 }
 
 /** Verifies one set's documents and its link in the manifest log. Rejects with `NoSuchSet`. */
-export async function verifySetStructureAndLoad(
-  node: string,
-  seq: number,
-  options: VerifySetOptions,
-): Promise<VerifiedSet> {
+export async function loadCheckedSet(node: string, seq: number, options: VerifySetOptions): Promise<VerifiedSet> {
   const id = formatSetId(node, seq);
   const [report] = await verifySets({ ...options, sets: [id], depth: 'structure' });
   if (report === undefined) throw new NoSuchSet(id, []);

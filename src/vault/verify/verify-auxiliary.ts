@@ -56,7 +56,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
 }
 
 /** Returns notes if a successor of a given key signs the newest manifests, or if a signer's key is not trusted. */
-export function noteSuccessorAndUntrustedSigners(
+export function listSignerNotes(
   signers: ReadonlySet<string>,
   newestManifestSigners: ReadonlySet<string>,
   trust: Trust,
@@ -172,7 +172,7 @@ export async function verifyDrills(
  * Verifies the signatures in the restore log, and the sets that it names. `verifyUnsignedRecords` checks its numbering.
  * Checkpoints do not cover this log.
  */
-export async function verifyRestoreSignaturesAndSets(vault: Vault, trust: Trust): Promise<Finding[]> {
+export async function verifyRestoreLog(vault: Vault, trust: Trust): Promise<Finding[]> {
   const keys = (await Array.fromAsync(vault.list('restores/'))).map(({ key }) => key);
   const results = await mapConcurrent(
     keys.filter((key) => parseKeyNumber(key) !== undefined),

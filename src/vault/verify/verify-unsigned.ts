@@ -17,7 +17,7 @@ import {
   getSettingsKey,
   getTakeoverKey,
 } from '../layout.ts';
-import { listDocumentNumbersAndGapStarts } from '../numbered.ts';
+import { listDocumentNumbers } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** The common fields of a node's numbered records: holds, settings, restores, rollbacks and takeovers. */
@@ -37,7 +37,7 @@ interface RecordKind {
 const KINDS: readonly RecordKind[] = [
   { folder: 'holds/', schema: Hold, getKey: getHoldKey },
   { folder: 'settings/', schema: StoredSettings, getKey: getSettingsKey },
-  // Restore entries are also signed; `verifyRestoreSignaturesAndSets` checks that.
+  // Restore entries are also signed; `verifyRestoreLog` checks that.
   { folder: 'restores/', schema: RestoreEntry, getKey: getRestoreKey },
   { folder: 'schedules/', schema: ScheduleRecord, getKey: getScheduleKey },
   { folder: 'rollbacks/', schema: Rollback, getKey: getRollbackKey },
@@ -67,7 +67,7 @@ async function verifyNumberedRecordsOfNode(
   node: string,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const numbers = await listDocumentNumbersAndGapStarts(vault, `${folder}${node}/`);
+  const numbers = await listDocumentNumbers(vault, `${folder}${node}/`);
   const read = await mapConcurrent(numbers, async (n) => {
     const own: Finding[] = [];
     const key: string = getKey(node, n);
@@ -79,13 +79,13 @@ async function verifyNumberedRecordsOfNode(
     if (document === undefined && own.length === 0) {
       findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer versions exist`));
     }
-    if (document !== undefined) findings.push(...verifyRecordLocationAndLink(document, { node, n, network }, before));
+    if (document !== undefined) findings.push(...verifyRecordPlace(document, { node, n, network }, before));
     before = document;
   }
   return findings;
 }
 
-function verifyRecordLocationAndLink(
+function verifyRecordPlace(
   { key, value }: Document<NumberedRecord>,
   expected: { readonly node: string; readonly n: number; readonly network: string | undefined },
   before: Document<NumberedRecord> | undefined,

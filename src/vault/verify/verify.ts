@@ -17,15 +17,15 @@ import { FORMAT_KEY } from '../layout.ts';
 import { hasObjects } from '../listing.ts';
 import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
 import {
-  listNewestReceiptAndReadBackSeqs,
+  listMemberHeads,
   type MemberReport,
   verifyMemberDeliveries,
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
-import { listSetObjectSizes, verifyLogOfKeptAndNamedSets } from '../sets/open-log.ts';
+import { listSetObjectSizes, verifyOpenLogWith } from '../sets/open-log.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents } from '../sets/verify-set.ts';
-import { loadPinnedAndEndorsedKeys, type Trust } from '../trust.ts';
+import { resolveTrustedKeys, type Trust } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
 import { listArtifactsWithTheirChunks } from '../verify-chunks.ts';
 import { type CheckpointBaseline, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
@@ -34,13 +34,7 @@ import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } fr
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';
 import { verifyArtifactWithoutDecrypting, verifyReceiptContents } from './verify-artifacts.ts';
-import {
-  noteSuccessorAndUntrustedSigners,
-  verifyDrills,
-  verifyLeases,
-  verifyPublicKeys,
-  verifyRestoreSignaturesAndSets,
-} from './verify-auxiliary.ts';
+import { listSignerNotes, verifyDrills, verifyLeases, verifyPublicKeys, verifyRestoreLog } from './verify-auxiliary.ts';
 import { verifyLedgerRecords } from './verify-records.ts';
 import { verifyUnsignedRecords } from './verify-unsigned.ts';
 
@@ -152,11 +146,11 @@ export async function verifySets(
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(options.vault)))?.network;
   if (findings.some(({ level }) => level === 'unknown')) return [];
-  const trust = await loadPinnedAndEndorsedKeys(options.vault, options.publicKeys);
+  const trust = await resolveTrustedKeys(options.vault, options.publicKeys);
   const reports = await mapConcurrent(
     nodes,
     async (node) => {
-      const log = await verifyLogOfKeptAndNamedSets({ vault: options.vault, node, network, trust }, options.sets);
+      const log = await verifyOpenLogWith({ vault: options.vault, node, network, trust }, options.sets);
       return verifySetsOfLog(node, log, { ...options, revivesExpired: true }, createVerifyState(network, trust));
     },
     NODE_CONCURRENCY,
@@ -185,13 +179,13 @@ const createVerifyState = (
 export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
   const isWhole = options.sets === undefined && options.setsAlone !== true;
-  const memberHeads = isWhole ? await listNewestReceiptAndReadBackSeqs(vault) : [];
+  const memberHeads = isWhole ? await listMemberHeads(vault) : [];
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
   // The vault has a newer format, so this version cannot interpret anything in it.
   if (findings.some(({ level }) => level === 'unknown')) return createEmptyReport(findings);
   findings.push(...(await findNewerFormatMarkers(vault)));
-  const trust = await loadPinnedAndEndorsedKeys(vault, options.publicKeys);
+  const trust = await resolveTrustedKeys(vault, options.publicKeys);
   const found = createVerifyState(network, trust, findings, options.known?.log.signers);
   const sets = await verifySetsOfAllNodes(options, found);
   const newest = options.newest === true && sets.length > 0;
@@ -338,7 +332,7 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
     verifyPublicKeys(vault, trust, signers),
     verifyLeases(vault, sealed, isNew),
     verifyDrills({ vault, network: found.network, trust }, isNew),
-    verifyRestoreSignaturesAndSets(vault, trust),
+    verifyRestoreLog(vault, trust),
     verifyStoredReports({ vault, network: found.network, trust }, isNew),
     readStoredConfigs(vault, trust).then((each) => each.findings),
     verifyUnsignedRecords(vault, found.network),
@@ -346,7 +340,7 @@ async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState
     noteObjectsOutsideVaultLayout(vault),
   ];
   for (const each of await Promise.all(rest)) findings.push(...each);
-  findings.push(...noteSuccessorAndUntrustedSigners(signers, newestSigners, trust, publicKeys));
+  findings.push(...listSignerNotes(signers, newestSigners, trust, publicKeys));
   const isKnown = found.network !== undefined || findings.some(({ about }) => about === FORMAT_KEY);
   if (found.trails.length > 0 && !isKnown) {
     findings.push(createViolation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));

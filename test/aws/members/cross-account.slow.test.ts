@@ -18,7 +18,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { readBackAndVerifyMemberFiles } from '../../../src/vault/members/read-back-member.ts';
+import { readBackMemberFiles } from '../../../src/vault/members/read-back-member.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
@@ -242,7 +242,7 @@ if (binary === undefined) {
         const ends = [];
         for (let day = 0; day < 7; day++, now += 86_400_000) {
           const member = (await readMember(vault, 'readable'))?.value ?? target;
-          ends.push(await readBackAndVerifyMemberFiles(ports, member, { bytes: 1e9 }));
+          ends.push(await readBackMemberFiles(ports, member, { bytes: 1e9 }));
         }
         return ends;
       };

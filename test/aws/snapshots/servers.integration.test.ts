@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { takeRdsSnapshotsAndWait } from '../../../src/aws/snapshots/servers.ts';
+import { takeRdsSnapshots } from '../../../src/aws/snapshots/servers.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import { NotQuiet } from '../../../src/core/sets/quiesce.ts';
@@ -37,7 +37,7 @@ beforeEach(() => {
 
 /** `between`: what is called after a minute, again and again. */
 const capture = (sources: readonly RdsSource[], between: (progress: string) => Promise<void> = async () => {}) =>
-  takeRdsSnapshotsAndWait(
+  takeRdsSnapshots(
     sources.map(orderOf),
     { rds: rds.client({ maxAttempts: 1 }), vault: new MemoryVault(), clock: { now: () => new Date(time) } },
     async (progress) => {

@@ -27,7 +27,7 @@ describeWhereKnown('postgres install', () => {
     const both = await install('16', '18', '--json');
     const newest = await install('18');
     expect([both.exit, both.json()]).toEqual([0, { ok: true, code: 'INSTALLED', installed }]);
-    expect(newest.stdout).toContain('was there');
+    expect(newest.stdout).toContain('already installed');
     expect(newest.stdout).not.toContain('ICU');
     expect((await install('16')).stdout).toContain('Servers before 17 have no ICU');
   });

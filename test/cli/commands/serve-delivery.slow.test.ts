@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { type OpenRegistry, openOrInitializeMemberRegistry } from '../../../src/features/members/registry.ts';
-import { createMemberDeliveryAndCheckJob } from '../../../src/features/serve/delivery.ts';
+import { createMembersJob } from '../../../src/features/serve/delivery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';
 import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
@@ -36,7 +36,7 @@ async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (regi
     (await assessNetwork(ctx)).findings.flatMap(({ id, alarm, subject }) =>
       id === 'members' ? [[alarm, subject]] : [],
     );
-  return { turns: createMemberDeliveryAndCheckJob({ open, ctx }), notes, listAlarms };
+  return { turns: createMembersJob({ open, ctx }), notes, listAlarms };
 }
 
 test('serve sends each new backup to active consortium members, and reports the suspended ones', async () => {

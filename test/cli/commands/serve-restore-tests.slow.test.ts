@@ -2,12 +2,12 @@ import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { findLastGoodRestore, getReadAt } from '../../../src/core/evidence/queries.ts';
-import { backUpAndTestRestore } from '../../../src/features/restore/drill/keyless-test.ts';
+import { testFreshBackup } from '../../../src/features/restore/drill/keyless-test.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { readEvidence } from '../../../src/vault/evidence.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -35,7 +35,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     const ctx = await loadTestContext({ cwd: fixture.folder, env: { ...process.env, ...fixture.env }, clock, events });
     const vault = await ctx.openVault();
     const read = async () => {
-      const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+      const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
       return readEvidence({ vault, network: 'acme', trust }, 'validator-1', clock.now());
     };
     return { ctx, read, log: () => events.map(({ message }) => message).join('\n') };
@@ -63,7 +63,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
     const { ctx, read } = await load(8);
     await serveOnce(ctx);
     expect((await read()).restores).toHaveLength(1);
-    expect(await backUpAndTestRestore(ctx, { node: 'validator-1' })).toEqual({
+    expect(await testFreshBackup(ctx, { node: 'validator-1' })).toEqual({
       set: 'validator-1/4',
       outcome: 'passed',
     });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 
 let bin = '';
 beforeEach(() => {
@@ -27,7 +27,7 @@ const ofNode = (commands: readonly { run: string }[]) => commands.filter(({ run 
 describe('restore commands for Docker Compose', () => {
   const environment = { PARTICIPANT_DB_NAME: 'participant-4', MIGRATION_ID: '' };
   const stepsIn = (dir: string) =>
-    buildStopAndStartCommands(
+    buildDeploymentSteps(
       { compose: { dir, postgresService: 'postgres-splice', start: './start.sh -s X -m 4', stop: './stop.sh' } },
       { environment },
     );
@@ -64,14 +64,14 @@ describe('the backup service is stopped first and started last', () => {
     ['aws', '# disable the schedule', '# enable the schedule'],
     [undefined, '# stop `ledgerhold serve`', '# start `ledgerhold serve`'],
   ] as const)('a restore stops the backup service first and starts it last: %j', (backups, first, last) => {
-    const { stop, start } = buildStopAndStartCommands(undefined, { backups });
+    const { stop, start } = buildDeploymentSteps(undefined, { backups });
     expect(stop[0]?.run).toContain(first);
     expect(start.at(-1)?.run).toContain(last);
   });
 });
 
 describe('restore commands for Kubernetes', () => {
-  const { stop, start } = buildStopAndStartCommands({
+  const { stop, start } = buildDeploymentSteps({
     kubernetes: { namespace: 'validator', deployments: ['participant', 'validator-app'] },
   });
   const pods = (...names: string[]) => `echo '${names.map((name) => `pod/${name}`).join('\n')}'`;
@@ -99,7 +99,7 @@ describe('restore commands for Kubernetes', () => {
 });
 
 test('if it is unknown how a node is run, its stop and start instructions are shell comments', () => {
-  const { kind, stop, start } = buildStopAndStartCommands(undefined);
+  const { kind, stop, start } = buildDeploymentSteps(undefined);
   expect(kind).toBe('other');
   for (const { run } of [...stop, ...start]) expect(run).toMatch(/^# /);
 });

@@ -1,8 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import {
-  computeRestorePointOffsetsByServer,
-  expandToReadersAndSharedServers,
-} from '../../../src/core/restore/logged-servers.ts';
+import { computeRestorePointOffsetsByServer, expandLostComponents } from '../../../src/core/restore/logged-servers.ts';
 import { buildPgBackRestRestoreSteps } from '../../../src/core/restore/server-steps.ts';
 import { createSeededRandom } from '../../support/seeded-random.ts';
 
@@ -58,7 +55,7 @@ describe('point-in-time restores of self-hosted servers', () => {
     const readers = (lost: ReadonlySet<string>) =>
       new Set([...lost, ...PAIRS.filter(([, source]) => lost.has(source)).map(([reader]) => reader)]);
     const serverOf = new Map(IDS.map((id) => [id, ['mediator', 'participant'].includes(id) ? 'shared' : id]));
-    expect([...expandToReadersAndSharedServers(new Set(['mediator']), serverOf, readers)].toSorted()).toEqual([
+    expect([...expandLostComponents(new Set(['mediator']), serverOf, readers)].toSorted()).toEqual([
       'app',
       'mediator',
       'participant',

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { Instant, Sha256 } from '../../../src/core/names.ts';
-import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import {
   buildRestoredInstanceName,
   buildRestorePlan,
-  buildStagingAndOldDatabaseNames,
+  buildSwapNames,
   NoTarget,
   PartialRestore,
   type PlanInput,
@@ -68,7 +68,7 @@ const input: PlanInput = {
     'validator-app': { server: 'db:5432', database: 'validator' },
     participant: { server: 'db:5432', database: 'participant-4' },
   },
-  deployment: buildStopAndStartCommands(undefined),
+  deployment: buildDeploymentSteps(undefined),
   protocol: splice,
 };
 
@@ -126,7 +126,7 @@ describe('names of temporary databases', () => {
   });
 
   test('temporary database names that fit are not shortened', () => {
-    const names = buildStagingAndOldDatabaseNames('validator', { node: 'validator-1', seq: 42 }, digest);
+    const names = buildSwapNames('validator', { node: 'validator-1', seq: 42 }, digest);
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });
 
@@ -134,11 +134,11 @@ describe('names of temporary databases', () => {
     const database = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 63 });
     fc.assert(
       fc.property(database, database, (one, other) => {
-        const names = buildStagingAndOldDatabaseNames(one, set, digest);
-        expect(names).toEqual(buildStagingAndOldDatabaseNames(one, set, digest));
+        const names = buildSwapNames(one, set, digest);
+        expect(names).toEqual(buildSwapNames(one, set, digest));
         expect(Math.max(size(names.beside), size(names.keptAs))).toBeLessThanOrEqual(63);
         expect(names.beside).not.toContain('\uFFFD');
-        const others = buildStagingAndOldDatabaseNames(other, set, digest);
+        const others = buildSwapNames(other, set, digest);
         const all = [names.beside, names.keptAs, others.beside, others.keptAs];
         expect(new Set(all).size).toBe(one === other ? 2 : 4);
       }),

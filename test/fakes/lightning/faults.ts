@@ -20,7 +20,7 @@ import { connectReplica, type Replica } from '../../../src/features/lightning/co
 import { WriteRefused } from '../../../src/features/lightning/errors.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { decodeConsecutiveBatches, encodeBatch } from '../../../src/features/lightning/log/batch.ts';
-import { getLogPath, listNewestSnapshotAndLogs } from '../../../src/features/lightning/log/files.ts';
+import { getLogPath, listLogFiles } from '../../../src/features/lightning/log/files.ts';
 import { encodeRecord, RECORD, RECORD_HEADER_BYTES } from '../../../src/features/lightning/log/record.ts';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import { synchronizeReplica } from '../../../src/features/lightning/plugin/open-replica.ts';
@@ -326,7 +326,7 @@ export class FaultSimulation {
     const statements = packStatements(["INSERT INTO invoices (text) VALUES ('never answered')"]);
     const { bytes } = encodeRecord(RECORD.write, this.#alice.node.version + 1, statements);
     appendFileSync(
-      getLogPath(folder, listNewestSnapshotAndLogs(folder).logs.at(-1) ?? 1),
+      getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1),
       bytes.subarray(0, this.#random.below(bytes.length)),
     );
   }
@@ -511,7 +511,7 @@ export class FaultSimulation {
 
   #newestLog(): string {
     const folder = join(this.#replicaFolder, 'alice');
-    return getLogPath(folder, listNewestSnapshotAndLogs(folder).logs.at(-1) ?? 1);
+    return getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1);
   }
 
   /** Creates a home folder for a new simulated machine. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { DatabaseSync } from 'node:sqlite';
 import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
-import { listNewestSnapshotAndLogs } from '../../../src/features/lightning/log/files.ts';
+import { listLogFiles } from '../../../src/features/lightning/log/files.ts';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
@@ -127,7 +127,7 @@ export class MeasuredNode implements AsyncDisposable {
     const version = this.#version;
     const folder = join(this.#folder, 'lightning-replica/alice');
     await pollUntilDefined(async () => {
-      if ((listNewestSnapshotAndLogs(folder).snapshot?.version ?? 0) >= version) return true;
+      if ((listLogFiles(folder).snapshot?.version ?? 0) >= version) return true;
       await this.change([]);
       return undefined;
     }, 'a snapshot');

@@ -8,7 +8,7 @@ import type { ViewData } from '../../../src/features/console/contract.ts';
 import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
 import { DoctorJson, RELEASED_CHECK_IDS } from '../../../src/features/doctor/json.ts';
 import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.ts';
-import { assessAndUpdateAlarms, pingIfAllIsWell } from '../../../src/features/serve/monitor.ts';
+import { pingIfAllIsWell, refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { FAULTS, type Fault } from '../../support/checks/faults.ts';
 import { openFakeSite, type Site } from '../../support/checks/site.ts';
@@ -72,7 +72,7 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   if (row.refusal !== undefined) return expect(prepareServe(ctx)).rejects.toThrow(row.refusal);
   const metrics = createServeMetrics(ctx.config.network, ctx.clock);
   const ports = metrics.observe([], { ...(await prepareServe(ctx)).ports, pause: async () => {} });
-  const assessment = await assessAndUpdateAlarms(ports, ctx.signal);
+  const assessment = await refreshAlarms(ports, ctx.signal);
   await pingIfAllIsWell(assessment, ports, ctx.signal);
   if (row.isMendedByServe === true) {
     expect(assessment.findings).toContainEqual(expect.objectContaining({ id: row.id }));

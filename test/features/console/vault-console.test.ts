@@ -4,7 +4,7 @@ import { Fence, NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { countBackupsByDay } from '../../../src/features/console/views/days.ts';
 import { recordResults } from '../../../src/vault/evidence.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../../support/console/toy-vault.ts';
@@ -106,7 +106,7 @@ describe('downloading a chain file', () => {
 
 describe('verification results', () => {
   const record = ({ vault, keys, clock }: Awaited<ReturnType<typeof openCopy>>, results: readonly Result[]) =>
-    loadPinnedAndEndorsedKeys(vault, [keys.publicKey]).then((trust) =>
+    resolveTrustedKeys(vault, [keys.publicKey]).then((trust) =>
       recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, results),
     );
 

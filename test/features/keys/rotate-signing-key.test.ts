@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { SigningKeyJson, toSigningKeyJson } from '../../../src/features/keys/json.ts';
-import { createAndEndorseNextSigningKey, getNextKeyFileName } from '../../../src/features/keys/rotate-signing-key.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { createNextSigningKey, getNextKeyFileName } from '../../../src/features/keys/rotate-signing-key.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
@@ -26,15 +26,15 @@ test('after a signing key rotation, trusting the old or the new key makes both t
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   const ctx = await loadTestContext({ cwd });
 
-  const result = await createAndEndorseNextSigningKey(ctx, { keyFile: 'next.pem' });
+  const result = await createNextSigningKey(ctx, { keyFile: 'next.pem' });
 
   expect(result).toMatchObject({ from: await current.signer.fingerprint(), signing: 'keyFile: "next.pem"' });
   assertMatchesSchema(SigningKeyJson, toSigningKeyJson(result));
   for (const key of [current.publicKey, await readFile(result.publicKey, 'utf8')]) {
-    const trusted = await loadPinnedAndEndorsedKeys(await ctx.openVault(), [key]);
+    const trusted = await resolveTrustedKeys(await ctx.openVault(), [key]);
     expect([...trusted.keys()].sort()).toEqual([result.from, result.to].sort());
   }
-  expect(await createAndEndorseNextSigningKey(ctx, { keyFile: 'next.pem' })).toEqual(result);
+  expect(await createNextSigningKey(ctx, { keyFile: 'next.pem' })).toEqual(result);
 });
 
 test.each([

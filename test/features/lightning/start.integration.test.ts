@@ -20,7 +20,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { connectReplica, type Replica } from '../../../src/features/lightning/connect.ts';
-import { tryReadVersionAndNodeId } from '../../../src/features/lightning/database-vars.ts';
+import { tryReadDatabaseVars } from '../../../src/features/lightning/database-vars.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
@@ -54,7 +54,7 @@ const refusal = (text: string) => ({
   status: 'UNGUARDED',
   problems: expect.arrayContaining([expect.stringContaining(text)]),
 });
-const readVersion = (path = file) => tryReadVersionAndNodeId(path)?.version;
+const readVersion = (path = file) => tryReadDatabaseVars(path)?.version;
 const listDatabaseFiles = () => readdirSync(folder).filter((name) => name.startsWith('lightningd.sqlite3'));
 const readDatabaseFiles = () => listDatabaseFiles().map((name) => [name, readFileSync(join(folder, name))]);
 

@@ -2,14 +2,14 @@ import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { registerAndCheckMember } from '../../../src/features/members/add.ts';
+import { addCheckedMember } from '../../../src/features/members/add.ts';
 import { testMemberDestinations } from '../../../src/features/members/check.ts';
-import { deliverToMembers } from '../../../src/features/members/deliver.ts';
+import { runDelivery } from '../../../src/features/members/deliver.ts';
 import * as json from '../../../src/features/members/json.ts';
 import { listMembers } from '../../../src/features/members/list.ts';
 import { MemberPolicyJson, toMemberPolicyJson } from '../../../src/features/members/policy/json.ts';
-import { buildMemberBucketTemplateOrPolicy } from '../../../src/features/members/policy/policy.ts';
-import { readAndOptionallySaveReceipts } from '../../../src/features/members/receipts.ts';
+import { buildMemberTemplate } from '../../../src/features/members/policy/policy.ts';
+import { fetchMemberReceipts } from '../../../src/features/members/receipts.ts';
 import { resumeMemberIfCheckPasses } from '../../../src/features/members/resume.ts';
 import { changeMemberSettings, markMemberAsLeft, suspendMember } from '../../../src/features/members/update.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
@@ -43,12 +43,12 @@ beforeEach(async () => {
 afterEach(() => rm(cwd, { recursive: true }));
 
 async function addMemberWithBacklog(): Promise<void> {
-  await registerAndCheckMember(ctx, { member, deliver: true });
+  await addCheckedMember(ctx, { member, deliver: true });
   await new ToyHistory(await ctx.openVault(), await openSigner(ctx), 'consortium').seal(Buffer.from('a file'));
 }
 
 test('adding a consortium member checks its destination, and records who added it', async () => {
-  const added = await registerAndCheckMember(ctx, { member, chainFiles: false });
+  const added = await addCheckedMember(ctx, { member, chainFiles: false });
   expect(added).toMatchObject({
     status: 'CHECKED',
     member: { by: `tester@${hostname()}`, chainFiles: false, destination: { path: join(cwd, member) } },
@@ -63,7 +63,7 @@ test('an upload brings a consortium member up to date, and records what was sent
   expect(before.members[0]?.status.chains).toMatchObject([{ node: 'consortium', manifests: 1 }]);
   assertMatchesSchema(json.MemberListJson, json.toMemberListJson(before));
 
-  const delivery = await deliverToMembers(ctx, {});
+  const delivery = await runDelivery(ctx, {});
   expect(delivery).toMatchObject({
     status: 'DELIVERED',
     results: [{ member, outcome: 'whole', totals: { files: 1 } }],
@@ -71,7 +71,7 @@ test('an upload brings a consortium member up to date, and records what was sent
   assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
   expect((await listMembers(ctx)).members[0]?.status.chains).toMatchObject([{ manifests: 0 }]);
 
-  const receipts = await readAndOptionallySaveReceipts(ctx, { member, folder: 'receipts' });
+  const receipts = await fetchMemberReceipts(ctx, { member, folder: 'receipts' });
   expect(receipts.objects).toBeGreaterThan(0);
   expect(await readdir(join(cwd, 'receipts'))).toHaveLength(2 * receipts.receipts.length);
   assertMatchesSchema(json.MemberReceiptsJson, json.toMemberReceiptsJson(receipts));
@@ -80,7 +80,7 @@ test('an upload brings a consortium member up to date, and records what was sent
 test('a consortium member’s missing folder fails both the upload and the health check', async () => {
   await addMemberWithBacklog();
   await rename(join(cwd, member), join(cwd, 'unmounted'));
-  const delivery = await deliverToMembers(ctx, { member });
+  const delivery = await runDelivery(ctx, { member });
   expect(delivery.status).toBe('MEMBER_SUSPENDED');
   assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
   const checks = await testMemberDestinations(ctx, {});
@@ -92,7 +92,7 @@ test('uploads to a consortium member can be paused, suspended and resumed, and t
   await addMemberWithBacklog();
   const paused = await changeMemberSettings(ctx, { member, target: false, chains: ['consortium'] });
   expect(paused.member).toMatchObject({ environmentBackupTarget: false, chains: ['consortium'] });
-  expect((await deliverToMembers(ctx, {})).status).toBe('NOBODY_TO_DELIVER_TO');
+  expect((await runDelivery(ctx, {})).status).toBe('NOBODY_TO_DELIVER_TO');
   await expect(suspendMember(ctx, { member, reason: 'two\nlines' })).rejects.toThrow('several lines');
   const suspended = await suspendMember(ctx, { member, reason: 'audit' });
   expect(suspended).toMatchObject({ status: 'SUSPENDED', member: { fault: { message: 'audit' } } });
@@ -107,7 +107,7 @@ test('a consortium member with its own KMS key gets a key policy statement with 
   const events: ProgressEvent[] = [];
   const kms = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd-12ab-34cd-56ef-1234567890ab';
   const request = { kind: 'json', member: 'bank-c', bucket: 'bank-c-files', kms } as const;
-  const policy = await buildMemberBucketTemplateOrPolicy(await loadTestContext({ cwd, events }), request);
+  const policy = await buildMemberTemplate(await loadTestContext({ cwd, events }), request);
   expect(policy).toMatchObject({ prefix: 'ledgerhold/acme/bank-c/', keyStatement: { Sid: 'DeliveryThroughS3' } });
   expect(policy.template.join('\n')).toContain('arn:aws:s3:::bank-c-files');
   expect(events.map(({ type }) => type)).toEqual(['warning', 'warning']);

@@ -7,9 +7,9 @@ import { parseRestoreMark } from '../../../src/core/restore/state.ts';
 import {
   type ApplyOptions,
   type RestoreStep,
-  restoreAndSwapDatabases,
+  restorePlannedDatabases,
 } from '../../../src/features/restore/apply/apply-plan.ts';
-import { queryStagingAndKeptNames } from '../../../src/features/restore/apply/current-names.ts';
+import { querySwapNames } from '../../../src/features/restore/apply/current-names.ts';
 import { dropLeftoverDatabases } from '../../../src/features/restore/apply/leftover-databases.ts';
 import { previewDatabaseRestores } from '../../../src/features/restore/apply/preview.ts';
 import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
@@ -19,7 +19,7 @@ import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply-json
 import { dropNamedLeftoverDatabases, RemoveJson } from '../../../src/features/restore/remove.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
-import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
+import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -56,7 +56,7 @@ describeWithPostgres('restore apply', () => {
   test('restore apply swaps in the restored databases by renaming, and keeps the old ones', async () => {
     const { plan, options } = await fixture.target('plain');
     const seen: RestoreStep[] = [];
-    expect(await restoreAndSwapDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
+    expect(await restorePlannedDatabases(plan, { ...options, onStep: steps(seen) })).toEqual([
       {
         component: 'validator-app',
         database: 'plain_app',
@@ -147,15 +147,15 @@ describeWithPostgres('restore apply', () => {
   test('a second restore plan can be applied after the first, and each can be undone', async () => {
     const { plan, options } = await fixture.target('twice');
     await sql('postgres', `COMMENT ON DATABASE twice_app IS 'ours since 2020'`);
-    await restoreAndSwapDatabases(plan, options);
+    await restorePlannedDatabases(plan, options);
     expect(await commentOf('twice_app')).toBe('ours since 2020');
     await sql('twice_app', 'CREATE TABLE since_then (id int)');
-    const set = await verifySetStructureAndLoad('validator-1', 1, options);
-    expect([...(await queryStagingAndKeptNames(again(plan), set, options)).values()]).toEqual([
+    const set = await loadCheckedSet('validator-1', 1, options);
+    expect([...(await querySwapNames(again(plan), set, options)).values()]).toEqual([
       { beside: 'twice_app_validator-1-1', keptAs: 'twice_app_before_validator-1-1.2' },
       { beside: 'twice_participant_validator-1-1', keptAs: 'twice_participant_before_validator-1-1.2' },
     ]);
-    expect((await restoreAndSwapDatabases(again(plan), options)).map(({ keptAs }) => keptAs)).toEqual([
+    expect((await restorePlannedDatabases(again(plan), options)).map(({ keptAs }) => keptAs)).toEqual([
       'twice_app_before_validator-1-1.2',
       'twice_participant_before_validator-1-1.2',
     ]);
@@ -169,9 +169,9 @@ describeWithPostgres('restore apply', () => {
   test('a node can be fully restored after only one of its databases was restored and modified', async () => {
     const { plan, options } = await fixture.target('half');
     const alone = plan.components.filter(({ component }) => component === 'validator-app');
-    await restoreAndSwapDatabases({ ...again(plan), components: alone }, options);
+    await restorePlannedDatabases({ ...again(plan), components: alone }, options);
     await sql('half_app', 'UPDATE validator.store_last_ingested_offsets SET last_ingested_offset = NULL');
-    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, options)).toHaveLength(2);
     expect(await rowsIn('half_participant')).toBeGreaterThan(0);
   });
 
@@ -182,9 +182,9 @@ describeWithPostgres('restore apply', () => {
     const onStep = (step: RestoreStep) => {
       if (step.kind === 'restoring' && step.component === 'participant') end.abort(new Error('enough'));
     };
-    await expect(restoreAndSwapDatabases(plan, { ...options, onStep, signal: end.signal })).rejects.toThrow('enough');
+    await expect(restorePlannedDatabases(plan, { ...options, onStep, signal: end.signal })).rejects.toThrow('enough');
     expect(await fixture.databases('parts')).toContain('parts_app_validator-1-1');
-    expect(await restoreAndSwapDatabases(again(plan), options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(again(plan), options)).toHaveLength(2);
     expect(await fixture.databases('parts')).toHaveLength(4);
   });
 
@@ -209,7 +209,7 @@ describeWithPostgres('restore apply', () => {
     ] as const) {
       const { plan, options } = await fixture.target(`jobs_${jobs}`);
       const seen: RestoreStep[] = [];
-      await restoreAndSwapDatabases(plan, { ...options, jobs, onStep: steps(seen) });
+      await restorePlannedDatabases(plan, { ...options, jobs, onStep: steps(seen) });
       const components = seen.filter(({ kind }) => kind === 'restoring').map(({ component }) => component);
       expect(components.indexOf('participant') < components.lastIndexOf('validator-app')).toBe(isSideBySide);
     }
@@ -228,14 +228,14 @@ describeWithPostgres('restore apply', () => {
       jobs: 50,
       onFewerJobs: (_, jobs) => granted.push(jobs),
     };
-    await expect(restoreAndSwapDatabases(plan, asFew)).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(plan, asFew)).rejects.toMatchObject({
       name: 'DatabaseUnavailable',
       remedy: expect.stringContaining('CONNECTION LIMIT'),
     });
     expect([await rowsIn('few_app'), await rowsIn('few_participant')]).toEqual([0, 0]);
     await admin.query('ALTER ROLE few CONNECTION LIMIT 8');
     await admin.end();
-    expect(await restoreAndSwapDatabases(plan, asFew)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, asFew)).toHaveLength(2);
     expect(granted.at(-1)).toBe(2);
   });
 
@@ -243,14 +243,14 @@ describeWithPostgres('restore apply', () => {
     const { plan, options } = await fixture.target('orphan');
     const abort = new AbortController();
     const onStep = () => abort.abort(new Error('enough'));
-    await expect(restoreAndSwapDatabases(plan, { ...options, jobs: 1, signal: abort.signal, onStep })).rejects.toThrow(
+    await expect(restorePlannedDatabases(plan, { ...options, jobs: 1, signal: abort.signal, onStep })).rejects.toThrow(
       'enough',
     );
     const staging = fixture.network.server.url('orphan_app_validator-1-1');
     const orphan = await connectPostgres(`${staging}?application_name=ledgerhold`);
     orphan.on('error', () => undefined);
     const ended = orphan.query('SELECT pg_sleep(600)').catch((error: unknown) => error);
-    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, options)).toHaveLength(2);
     expect(await ended).toMatchObject({ code: '57P01' });
   });
 
@@ -279,7 +279,7 @@ describeWithPostgres('restore apply', () => {
       return rows[0];
     };
     const before = await readProperties('owned_app');
-    expect((await restoreAndSwapDatabases(plan, options)).map(({ lost }) => lost)).toEqual([[], []]);
+    expect((await restorePlannedDatabases(plan, options)).map(({ lost }) => lost)).toEqual([[], []]);
     expect(await readProperties('owned_app')).toEqual(before);
     expect(before).toMatchObject({ owner: 'app', datconnlimit: 17 });
     await admin.end();
@@ -296,17 +296,17 @@ describeWithPostgres('restore apply', () => {
     await admin.query(`ALTER DATABASE modest_app SET work_mem TO '5MB'`);
     await admin.query('ALTER ROLE modest SET default_transaction_read_only = on');
     await admin.end();
-    expect((await restoreAndSwapDatabases(plan, as('modest', options))).map(({ lost }) => lost)).toEqual([
+    expect((await restorePlannedDatabases(plan, as('modest', options))).map(({ lost }) => lost)).toEqual([
       ['log_statement'],
       [],
     ]);
-    expect((await restoreAndSwapDatabases(plan, as('modest', options)))[0]?.lost).toEqual(['log_statement']);
+    expect((await restorePlannedDatabases(plan, as('modest', options)))[0]?.lost).toEqual(['log_statement']);
   });
 
   test('a restore is refused if the user is not a member of the database owner’s role', async () => {
     const { plan, options, admin } = await ownedBy('landlord', 'rented');
     await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${fixture.network.server.password}'`);
-    await expect(restoreAndSwapDatabases(plan, as('tenant', options))).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(plan, as('tenant', options))).rejects.toMatchObject({
       name: 'NotTheOwner',
       kind: 'refused',
       message: 'database rented_app belongs to landlord, and tenant may not act as landlord',
@@ -314,7 +314,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('rented')).toEqual(['rented_app', 'rented_participant']);
     await admin.query('GRANT landlord TO tenant');
     await admin.end();
-    expect(await restoreAndSwapDatabases(plan, as('tenant', options))).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, as('tenant', options))).toHaveLength(2);
     const landlord = await connectPostgres(fixture.network.server.url('rented_participant', 'landlord'));
     expect((await landlord.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end')).rowCount).toBe(1);
     await landlord.end();
@@ -345,7 +345,7 @@ describeWithPostgres('restore apply', () => {
       message: expect.stringContaining('the permission to connect to listed_app_validator-1-1'),
     };
     await expect(previewDatabaseRestores(plan, options)).rejects.toMatchObject(refusal);
-    await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject(refusal);
+    await expect(restorePlannedDatabases(plan, options)).rejects.toMatchObject(refusal);
     expect(await fixture.databases('listed')).toEqual(['listed_app', 'listed_participant']);
     await ruled(rules);
     await admin.end();
@@ -355,7 +355,7 @@ describeWithPostgres('restore apply', () => {
   test('restore apply refuses a backup that is too old, unless its age was explicitly accepted', async () => {
     const { plan, options } = await fixture.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
-    await expect(restoreAndSwapDatabases(plan, late)).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(plan, late)).rejects.toMatchObject({
       name: 'NoSafeSet',
       kind: 'refused',
       message: expect.stringContaining('it is 31.0 days old; the limit is 30'),
@@ -363,16 +363,16 @@ describeWithPostgres('restore apply', () => {
     await expect(previewDatabaseRestores(plan, late)).rejects.toMatchObject({ name: 'NoSafeSet' });
     expect(await fixture.databases('stale')).toEqual(['stale_app', 'stale_participant']);
     const accepted = [{ hazard: 'old' as const, why: 'a person said so' }];
-    expect(await restoreAndSwapDatabases({ ...plan, accepted }, late)).toHaveLength(2);
+    expect(await restorePlannedDatabases({ ...plan, accepted }, late)).toHaveLength(2);
   });
 
   test('applying a finished restore plan again changes nothing, even while the node is running', async () => {
     const { plan, options } = await fixture.target('again');
-    const first = await restoreAndSwapDatabases(plan, options);
+    const first = await restorePlannedDatabases(plan, options);
     const client = await connectPostgres(fixture.network.server.url('again_participant'));
     await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
     const { at } = parseRestoreMark(await commentOf('again_app_before_validator-1-1')) ?? {};
-    const second = await restoreAndSwapDatabases(plan, options);
+    const second = await restorePlannedDatabases(plan, options);
     expect(second.map(({ inPlaceSince: _, ...rest }) => rest)).toEqual(first);
     expect([first[0]?.inPlaceSince, second[0]?.inPlaceSince]).toEqual([undefined, at]);
     await client.end();
@@ -383,7 +383,7 @@ describeWithPostgres('restore apply', () => {
     const admin = await connectPostgres(fixture.network.server.url('postgres'));
     for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
     await admin.end();
-    expect((await restoreAndSwapDatabases(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
+    expect((await restorePlannedDatabases(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
     expect(await fixture.databases('fresh')).toEqual(['fresh_app', 'fresh_participant']);
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual([
       'set-aside',
@@ -394,7 +394,7 @@ describeWithPostgres('restore apply', () => {
 
   test('undoing a restore brings back the old databases, and keeps the restored ones', async () => {
     const { plan, options } = await fixture.target('back');
-    await restoreAndSwapDatabases(plan, options);
+    await restorePlannedDatabases(plan, options);
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
     expect(await fixture.databases('back')).toEqual([
       'back_app',
@@ -403,18 +403,18 @@ describeWithPostgres('restore apply', () => {
       'back_participant_validator-1-1',
     ]);
     expect(await rowsIn('back_app')).toBe(0);
-    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, options)).toHaveLength(2);
     expect(await fixture.databases('back')).toContain('back_app_validator-1-1');
   });
 
   test('a restore is undone completely or not at all', async () => {
     const { plan, options } = await fixture.target('whole');
-    await restoreAndSwapDatabases(plan, options);
+    await restorePlannedDatabases(plan, options);
     const app = {
       ...again(plan),
       components: plan.components.filter(({ component }) => component === 'validator-app'),
     };
-    await restoreAndSwapDatabases(app, options);
+    await restorePlannedDatabases(app, options);
     const there = await fixture.databases('whole');
     const partial = {
       name: 'PartialUndo',
@@ -429,7 +429,7 @@ describeWithPostgres('restore apply', () => {
       message: 'validator-app alone would go back, and whole_participant would stay: the node would fork',
     });
     expect((await undoDatabaseRestores(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
-    await restoreAndSwapDatabases(plan, options);
+    await restorePlannedDatabases(plan, options);
     const { removed, orphans } = await remove('whole_app_before_validator-1-1', options);
     expect([removed, orphans].map((each) => each.map(({ database }) => database))).toEqual([
       ['whole_app_before_validator-1-1'],
@@ -451,7 +451,7 @@ describeWithPostgres('restore apply', () => {
     const source = (component: string) =>
       as(component === 'participant' ? 'tenant_b' : 'tenant_a', options).source(component);
     const both = { ...options, source };
-    expect(await restoreAndSwapDatabases(plan, both)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, both)).toHaveLength(2);
     await admin.query('ALTER ROLE tenant_b NOCREATEDB');
     await expect(undoDatabaseRestores(plan, both)).rejects.toMatchObject({
       message: expect.stringContaining('permission denied'),
@@ -463,7 +463,7 @@ describeWithPostgres('restore apply', () => {
 
   test('restore apply never replaces another participant’s database, or the wrong kind of database', async () => {
     const { plan, options } = await fixture.target('others');
-    await restoreAndSwapDatabases(plan, options);
+    await restorePlannedDatabases(plan, options);
     await sql('others_participant', `UPDATE participant.common_node_id SET identifier = 'bigbank'`);
     await sql(
       'others_participant',
@@ -471,11 +471,11 @@ describeWithPostgres('restore apply', () => {
     );
     const foreign = { name: 'ForeignDatabase', message: expect.stringContaining('belongs to PAR::bigbank::1220') };
     await expect(previewDatabaseRestores(again(plan), options)).rejects.toMatchObject(foreign);
-    await expect(restoreAndSwapDatabases(again(plan), options)).rejects.toMatchObject(foreign);
+    await expect(restorePlannedDatabases(again(plan), options)).rejects.toMatchObject(foreign);
     await sql('others_app', 'ALTER SCHEMA validator RENAME TO elsewhere');
     await sql('postgres', 'ALTER DATABASE others_participant RENAME TO others_third');
     await sql('postgres', 'ALTER DATABASE others_app RENAME TO others_participant');
-    await expect(restoreAndSwapDatabases(again(plan), options)).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(again(plan), options)).rejects.toMatchObject({
       name: 'ForeignDatabase',
       message: expect.stringContaining('others_participant is that of a validator-app'),
     });
@@ -488,7 +488,7 @@ describeWithPostgres('restore apply', () => {
       'subscribed_app',
       `CREATE SUBSCRIPTION feed CONNECTION 'port=1' PUBLICATION p WITH (connect = false, slot_name = NONE)`,
     );
-    await restoreAndSwapDatabases(plan, options);
+    await restorePlannedDatabases(plan, options);
     await admin.end();
     const name = 'subscribed_app_before_validator-1-1';
     await expect(remove(name, as('subscriber', options))).rejects.toMatchObject({
@@ -542,13 +542,13 @@ describeWithPostgres('restore apply', () => {
     ],
   ])('restore apply refuses %s', async (_, name, change) => {
     const { plan, options } = await fixture.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
-    await expect(restoreAndSwapDatabases(...(await change(plan, options)))).rejects.toMatchObject({ name });
+    await expect(restorePlannedDatabases(...(await change(plan, options)))).rejects.toMatchObject({ name });
   });
 
   test('restore apply refuses databases that are in use, before anything is restored', async () => {
     const { plan, options } = await fixture.target('used');
     const client = await connectPostgres(`${fixture.network.server.url('used_participant')}?application_name=canton`);
-    await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(plan, options)).rejects.toMatchObject({
       name: 'TargetInUse',
       kind: 'refused',
       message: expect.stringMatching(
@@ -565,10 +565,10 @@ describeWithPostgres('restore apply', () => {
     const onStep = ({ kind }: RestoreStep) => {
       if (kind === 'restoring') client ??= connectPostgres(fixture.network.server.url('late_app'));
     };
-    await expect(restoreAndSwapDatabases(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
+    await expect(restorePlannedDatabases(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
     await (await client)?.end();
     expect(await fixture.databases('late_app')).toEqual(['late_app', 'late_app_validator-1-1']);
-    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, options)).toHaveLength(2);
   });
 
   test('a restore replaces nothing if a client wrote to the target database meanwhile', async () => {
@@ -578,7 +578,7 @@ describeWithPostgres('restore apply', () => {
     const onStep = ({ kind }: RestoreStep) => {
       if (kind === 'restoring') writing ??= sql('crept_app', 'INSERT INTO orders VALUES (1), (2)');
     };
-    await expect(restoreAndSwapDatabases(plan, { ...options, onStep })).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(plan, { ...options, onStep })).rejects.toMatchObject({
       name: 'TargetInUse',
       kind: 'refused',
       message: expect.stringMatching(
@@ -589,7 +589,7 @@ describeWithPostgres('restore apply', () => {
     expect(await fixture.databases('crept_app')).toEqual(['crept_app', 'crept_app_validator-1-1']);
     // The node is stopped now, and what was restored is still there.
     const steps: RestoreStep[] = [];
-    await restoreAndSwapDatabases(plan, { ...options, onStep: (step) => void steps.push(step) });
+    await restorePlannedDatabases(plan, { ...options, onStep: (step) => void steps.push(step) });
     expect(steps.map(({ kind }) => kind)).toContain('found-checked');
   });
 
@@ -602,7 +602,7 @@ describeWithPostgres('restore apply', () => {
     await theirs.end();
     // What an attempt leaves that was killed between making it and marking it.
     await admin.query('CREATE DATABASE "foreign_participant_validator-1-1"');
-    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, options)).toHaveLength(2);
     expect(await rowsIn('foreign_app_validator-1-1')).toBe(1);
     expect(await fixture.databases('foreign')).toHaveLength(5);
     await admin.end();
@@ -611,7 +611,7 @@ describeWithPostgres('restore apply', () => {
   test('an older restore plan is refused if a newer backup exists', async () => {
     const { plan, options } = await fixture.target('older');
     await fixture.backup('second');
-    await expect(restoreAndSwapDatabases(plan, options)).rejects.toMatchObject({
+    await expect(restorePlannedDatabases(plan, options)).rejects.toMatchObject({
       name: 'PlanOutdated',
       kind: 'refused',
       message: expect.stringContaining('backup validator-1/2 was taken after it'),
@@ -620,6 +620,6 @@ describeWithPostgres('restore apply', () => {
     await chmod(head, 0o600);
     await truncate(head, 100);
     // A plan made now passes over the damaged set, and so must its execution.
-    expect(await restoreAndSwapDatabases(plan, options)).toHaveLength(2);
+    expect(await restorePlannedDatabases(plan, options)).toHaveLength(2);
   });
 });

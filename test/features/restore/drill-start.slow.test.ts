@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { startAndWatchNode } from '../../../src/features/restore/drill/start-node.ts';
+import { runNodeSteps } from '../../../src/features/restore/drill/start-node.ts';
 import { createTimedStepRunner, type DrillStep } from '../../../src/features/restore/drill/steps.ts';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 
@@ -31,7 +31,7 @@ async function rehearse(
     environment: { ...process.env, PROGRAM: program },
     ...(healthy !== undefined && { healthy }),
   };
-  await startAndWatchNode(order, new Map([['validator-app', login]]), createTimedStepRunner(steps, options), options);
+  await runNodeSteps(order, new Map([['validator-app', login]]), createTimedStepRunner(steps, options), options);
   return steps;
 }
 

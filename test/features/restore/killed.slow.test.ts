@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { restoreAndSwapDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
+import { restorePlannedDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
 import { undoDatabaseRestores } from '../../../src/features/restore/apply/undo.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
@@ -68,7 +68,7 @@ describeWithPostgres('a restore that is killed', () => {
   test.each(POINTS)('a restore killed at step "%s" (occurrence %i) continues when run again', async (at, count) => {
     const name = `on_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
-    expect((await eventually(() => restoreAndSwapDatabases(plan, options))).map(({ keptAs }) => keptAs)).toEqual([
+    expect((await eventually(() => restorePlannedDatabases(plan, options))).map(({ keptAs }) => keptAs)).toEqual([
       `${name}_app_before_validator-1-1`,
       `${name}_participant_before_validator-1-1`,
     ]);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
-import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import { buildRestorePlan, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import { type LogWindow, toPointInTimePlan } from '../../../src/core/restore/points.ts';
 import type { FoundCopy, RdsTarget, SnapshotCopies } from '../../../src/core/restore/rds.ts';
@@ -13,7 +13,7 @@ import {
 import { sha256 } from '../../../src/io/digest.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
-import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
+import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createSnapshotCaptures } from '../../support/snapshots/sets.ts';
@@ -84,7 +84,7 @@ beforeEach(async () => {
   await steps.capture();
   await steps.seal();
   const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
-  const { manifest, proof } = await verifySetStructureAndLoad('toy-1', 1, prove);
+  const { manifest, proof } = await loadCheckedSet('toy-1', 1, prove);
   const targets: Record<string, { snapshot: Awaited<ReturnType<typeof readSnapshotReference>> }> = {};
   for (const { component, artifact } of proof.artifacts) {
     targets[component] = { snapshot: await readSnapshotReference(vault, artifact) };
@@ -94,7 +94,7 @@ beforeEach(async () => {
     createdAt: Instant.parse('2026-11-01T01:00:00.000Z'),
     vault: vault.url,
     manifest,
-    deployment: buildStopAndStartCommands(undefined),
+    deployment: buildDeploymentSteps(undefined),
     protocol,
     targets,
     digest: sha256,

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { type ChainSettings, findLatestDueSlot, getIntervalSeconds } from '../../../src/core/chain/settings.ts';
+import { type ChainSettings, findLatestDueSlot, getChainIntervalSeconds } from '../../../src/core/chain/settings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
@@ -25,7 +25,7 @@ function chainServer(start: string, initial: ChainSettings) {
   const long = { runs: 0 };
   const node: ServedNode = {
     name: 'consortium',
-    schedule: createSchedule(getIntervalSeconds(initial), 'UTC'),
+    schedule: createSchedule(getChainIntervalSeconds(initial), 'UTC'),
     findContinuation: async () => {
       const newest = [...sealed.keys()].at(-1);
       return long.runs > 0 && newest !== undefined ? new Date(Date.parse(newest) + 1000) : undefined;
@@ -33,7 +33,7 @@ function chainServer(start: string, initial: ChainSettings) {
     readSchedule: async (now) => {
       const settings = await readStoredOrDefaultSettings(vault, 'consortium', initial);
       const since = settings.since === null ? undefined : new Date(settings.since);
-      const every = createSchedule(getIntervalSeconds(settings), 'UTC');
+      const every = createSchedule(getChainIntervalSeconds(settings), 'UTC');
       return { enabled: settings.enabled, schedule: every, slot: findLatestDueSlot(settings, 'UTC', now), since };
     },
   };

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
-import { createAndEndorseNextSigningKey } from '../../../src/features/keys/rotate-signing-key.ts';
+import { createNextSigningKey } from '../../../src/features/keys/rotate-signing-key.ts';
 import type { Notification } from '../../../src/features/serve/alarm-board.ts';
 import { createAlarmBoard } from '../../../src/features/serve/alarm-board.ts';
-import { assessAndUpdateAlarms } from '../../../src/features/serve/monitor.ts';
+import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createStateStore } from '../../../src/features/shared/state.ts';
@@ -23,7 +23,7 @@ test('after a signing key rotation, the off-site vault verifies with the new key
   await serveOnce(ctx);
   const next = generateKeys();
   await writeFile(folder.resolve('next.pem'), next.privateKey, { mode: 0o600 });
-  await createAndEndorseNextSigningKey(ctx, { keyFile: folder.resolve('next.pem') });
+  await createNextSigningKey(ctx, { keyFile: folder.resolve('next.pem') });
   const options = { vault: folder.openVault(), lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
   const verifyWith = async (key: string) => (await verifySecondVault(ctx, { ...options, publicKeys: [key] }))?.status;
   expect(await verifyWith(next.publicKey)).toBe('proven');
@@ -40,7 +40,7 @@ test('an unreadable vault raises its own alarm in addition to the failed-backup 
   const findings = found.findings.map((each) => ({ ...each, severity: 'unknown' as const }));
   const nothing = async () => {};
   const assess = async () => ({ ...found, findings });
-  await assessAndUpdateAlarms({ alarms, assess, pause: nothing, log: () => {}, ping: nothing }, signal);
+  await refreshAlarms({ alarms, assess, pause: nothing, log: () => {}, ping: nothing }, signal);
   expect(sent.map(({ alarm }) => alarm)).toEqual(['RUN_FAILED', 'CHECK_FAILED']);
 });
 

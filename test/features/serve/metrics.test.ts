@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 import type { Assessment } from '../../../src/core/findings.ts';
 import { createAlarmBoard } from '../../../src/features/serve/alarm-board.ts';
 import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.ts';
-import { assessAndUpdateAlarms } from '../../../src/features/serve/monitor.ts';
+import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { NotificationFailed } from '../../../src/features/serve/notify.ts';
 import type { SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
@@ -31,7 +31,7 @@ function createService() {
       .split('\n')
       .filter((line) => line.startsWith('ledgerhold_'))
       .map((line) => line.replace(/^ledgerhold_|\{network="net"\}|network="net",/g, ''));
-  return { time, alarms, assess, backup, ports, scrape, monitor: () => assessAndUpdateAlarms(ports, signal) };
+  return { time, alarms, assess, backup, ports, scrape, monitor: () => refreshAlarms(ports, signal) };
 }
 
 test('no metric reports healthy before the first checks, and a scrape does not run them', async () => {

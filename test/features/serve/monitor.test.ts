@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { AlarmBoard, RaisedAlarm } from '../../../src/features/serve/alarm-board.ts';
-import { assessAndUpdateAlarms } from '../../../src/features/serve/monitor.ts';
+import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 
 test.each([
   ['chains', 'bank', 'BLOCKS_REPLACED', 'bank/3', true],
@@ -23,7 +23,7 @@ test.each([
       log: () => {},
       ping: async () => {},
     };
-    await assessAndUpdateAlarms(ports, AbortSignal.any([]));
+    await refreshAlarms(ports, AbortSignal.any([]));
     expect(answers).toEqual([stays]);
   },
 );

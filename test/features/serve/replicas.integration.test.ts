@@ -8,7 +8,7 @@ import { computePublicKeyPin, generatePrivateKey } from '../../../src/features/l
 import { type PluginSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import type { Notification } from '../../../src/features/serve/alarm-board.ts';
-import { assessAndUpdateAlarms } from '../../../src/features/serve/monitor.ts';
+import { refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { loadTestContext } from '../../support/context.ts';
@@ -43,7 +43,7 @@ notify: { command: [tee, -a, notices] }
     const { ports } = await prepareServe(await loadTestContext({ cwd, signal, clock: { now: () => new Date(now) } }));
     const notices = async (): Promise<Notification[]> => {
       now += 60_000;
-      await assessAndUpdateAlarms({ ...ports, pause: async () => {} }, signal);
+      await refreshAlarms({ ...ports, pause: async () => {} }, signal);
       const lines = await readFile(join(cwd, 'notices'), 'utf8').catch(() => '');
       return lines.split('\n').flatMap((line) => (line === '' ? [] : (JSON.parse(line) as Notification)));
     };

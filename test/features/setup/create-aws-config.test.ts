@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { findAwsProblems } from '../../../src/config/aws/problems.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { writeAwsConfigAndCdkApp } from '../../../src/features/setup/create-aws-config.ts';
+import { writeAwsProject } from '../../../src/features/setup/create-aws-config.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -14,7 +14,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const childEnv = { AWS_ACCOUNT_ID: '123456789012', AWS_REGION: 'us-east-2' };
 const init = (protocol: string) =>
-  writeAwsConfigAndCdkApp({ resolvePath: (path) => join(folder, path), childEnv }, { configFile: 'c.yaml', protocol });
+  writeAwsProject({ resolvePath: (path) => join(folder, path), childEnv }, { configFile: 'c.yaml', protocol });
 const read = (name: string) => readFileSync(join(folder, name), 'utf8');
 
 test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { NetworkName } from '../../../src/core/names.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
-import { writeExampleConfigAndGitignore } from '../../../src/features/setup/create-config.ts';
+import { writeExampleProject } from '../../../src/features/setup/create-config.ts';
 import { RecoveredConfigJson } from '../../../src/features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '../../../src/features/setup/recover-config.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
@@ -28,7 +28,7 @@ beforeEach(async () => {
   events = [];
   await Promise.all(['old', 'new', 'disk/aaa'].map((each) => mkdir(at(each), { recursive: true })));
   await writeFile(at('disk/aaa/other'), '');
-  await writeExampleConfigAndGitignore(createTestContext({ cwd: at('old') }), { configFile, protocol: 'canton' });
+  await writeExampleProject(createTestContext({ cwd: at('old') }), { configFile, protocol: 'canton' });
   recipient = /age1\w+/.exec(await readFile(at('old/identity.txt'), 'utf8'))?.[0] ?? '';
 });
 afterEach(() => rm(root, { recursive: true }));

@@ -11,7 +11,7 @@ import {
   toAdoptedResourcesJson,
   writeRetainedResourcesIntoConfig,
 } from '../../../src/features/setup/adopt-retained.ts';
-import { toNewConfigJson, writeExampleConfigAndGitignore } from '../../../src/features/setup/create-config.ts';
+import { toNewConfigJson, writeExampleProject } from '../../../src/features/setup/create-config.ts';
 import { toStackOutputsJson, writeStackOutputsIntoConfig } from '../../../src/features/setup/import-outputs.ts';
 import { installPostgres, toPostgresInstallJson } from '../../../src/features/setup/install-postgres.ts';
 import * as json from '../../../src/features/setup/json.ts';
@@ -48,7 +48,7 @@ async function importOutputs() {
 
 test('init warns of secret files that an existing .gitignore does not cover', async () => {
   await writeFile(join(cwd, '.gitignore'), 'identity*.txt\n/keys.json\n');
-  const create = () => writeExampleConfigAndGitignore(createTestContext({ cwd }), { configFile, protocol: 'splice' });
+  const create = () => writeExampleProject(createTestContext({ cwd }), { configFile, protocol: 'splice' });
   const created = await create();
   expect(created).toMatchObject({ unignored: ['signing-key*.pem'], gitignore: { isNew: false } });
   assertMatchesSchema(json.NewConfigJson, toNewConfigJson(created));

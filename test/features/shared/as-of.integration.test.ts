@@ -12,7 +12,7 @@ import {
 } from '../../../src/features/shared/vaults.ts';
 import { listManifestSeqs, readManifest, readTombstone } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
-import { endorseKey, loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { endorseKey, resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
@@ -68,7 +68,7 @@ test('a vault viewed as of the time of a key theft shows only earlier backups, a
     undefined,
     undefined,
   ]);
-  expect((await loadPinnedAndEndorsedKeys(vault, [keys.publicKey])).size).toBe(1);
+  expect((await resolveTrustedKeys(vault, [keys.publicKey])).size).toBe(1);
   const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
   expect(await verifyVault(options)).toMatchObject({ status: 'proven' });
 });

@@ -14,7 +14,7 @@ import {
   selectNamedOrEnabledNodes,
   UnknownNode,
 } from '../../../src/features/shared/config.ts';
-import { buildBackupRunInput, parseSlot, prepareNodeDatabasesAndOrder } from '../../../src/features/shared/nodes.ts';
+import { buildBackupRunInput, parseSlot, prepareSetNode } from '../../../src/features/shared/nodes.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 
 const example = (name: string) =>
@@ -40,10 +40,10 @@ const urls = {
 };
 const prepare = (env: Record<string, string>, text = synchronizer) => {
   const context = loaded(text, env);
-  return prepareNodeDatabasesAndOrder(context, requireNamedOrOnlyNode(context.config, undefined));
+  return prepareSetNode(context, requireNamedOrOnlyNode(context.config, undefined));
 };
 
-describe('prepareNodeDatabasesAndOrder', () => {
+describe('prepareSetNode', () => {
   test('loading a node’s config resolves URLs and paths, and puts its databases in backup order', async () => {
     const { plan, databases } = await prepare(urls);
     expect(plan.waves).toEqual([['participant', 'mediator'], ['sequencer']]);

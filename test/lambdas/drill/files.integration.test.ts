@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { ByteFilter } from '../../../src/core/ports.ts';
-import { findFirstWorstOrLastStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
+import { findDecidingStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { backUpWithFiles, createBackupKmsMock } from '../../support/drills/files.ts';
 import { createDrillFixture, type DrillFixture } from '../../support/drills/fixture.ts';
@@ -113,7 +113,7 @@ describe('a restore test on AWS that may decrypt', () => {
     await fixture.drill();
     const record = await fixture.newest();
     expect(record).toMatchObject({ outcome: 'unknown' });
-    expect(findFirstWorstOrLastStep(record?.steps ?? [])).toMatchObject({
+    expect(findDecidingStep(record?.steps ?? [])).toMatchObject({
       name: 'open identities',
       text: 'not opened: no right',
     });

@@ -11,7 +11,7 @@ import { createKmsEncryption } from '../../../src/aws/kms-envelope.ts';
 import { ComponentName, Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { readDumpSummaryAndFacts } from '../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { storeArtifact } from '../../../src/vault/artifact.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -48,7 +48,7 @@ describeRecorded('the bundle that opens the files of a backup', () => {
       ...steps.ports.captures,
       finish: async (handle) => {
         const { prefix, network, node } = JSON.parse(handle) as CaptureOrder;
-        const { facts } = await readDumpSummaryAndFacts(CONTENT, createReadStream(dump), canton.positions.queries);
+        const { facts } = await summarizeDump(CONTENT, createReadStream(dump), canton.positions.queries);
         const how = { content: CONTENT, compress: 'zstd', context: { network, node } } as const;
         const encryption = createKmsEncryption(client, 'envelope');
         const artifact = await storeArtifact(vault, `${prefix}participant.dump.kms`, createReadStream(dump), {

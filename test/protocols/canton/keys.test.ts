@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { FactRow } from '../../../src/core/sets/facts.ts';
-import { readPrivateAndKmsKeyIds } from '../../../src/protocols/canton/keys.ts';
+import { readPrivateKeyIds } from '../../../src/protocols/canton/keys.ts';
 
 const rows = (...given: FactRow[]) => [{ schema: 'public', status: 'rows', rows: given } as const];
 
@@ -12,14 +12,14 @@ test('a Canton node’s key list covers those in its database, encrypted or not,
     ),
     common_kms_metadata_store: rows({ fingerprint: '1220cc', kms_key_id: 'in-kms' }),
   };
-  expect(readPrivateAndKmsKeyIds(facts)).toEqual({
+  expect(readPrivateKeyIds(facts)).toEqual({
     keys: ['1220aa', '1220bb', '1220cc'],
     kmsKeys: ['wrapper', 'in-kms'],
   });
 });
 
 test('listing a Canton node’s keys fails if the key table has too many rows to read', () => {
-  expect(readPrivateAndKmsKeyIds({ common_crypto_private_keys: [] })).toBeUndefined();
+  expect(readPrivateKeyIds({ common_crypto_private_keys: [] })).toBeUndefined();
   const long = { common_crypto_private_keys: [{ schema: 'public', status: 'too-many-rows' } as const] };
-  expect(() => readPrivateAndKmsKeyIds(long)).toThrow('too many rows');
+  expect(() => readPrivateKeyIds(long)).toThrow('too many rows');
 });

@@ -2,7 +2,7 @@ import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
-import { readDumpSummaryAndFacts } from '../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
@@ -12,7 +12,7 @@ const folder = join(fixtures ?? '', 'canton');
 const whenRecorded = fixtures === undefined ? describe.skip : describe;
 
 const factsOf = async (dump: string, { positions } = canton) =>
-  (await readDumpSummaryAndFacts('pg_dump-custom', createReadStream(join(folder, dump)), positions.queries)).facts;
+  (await summarizeDump('pg_dump-custom', createReadStream(join(folder, dump)), positions.queries)).facts;
 
 async function readingOf(set: string, role: CantonRole) {
   const reading = canton.positions.read(role, await factsOf(`${set}-${role}.dump`));

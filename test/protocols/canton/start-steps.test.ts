@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { buildStopAndStartSteps, mergeNodeSteps } from '../../../src/features/restore/plan/deployment-steps.ts';
+import { mergeNodeSteps, planDeploymentSteps } from '../../../src/features/restore/plan/deployment-steps.ts';
 import type { RestoredPart } from '../../../src/protocols/protocol.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 
 const listSteps = async (protocol: string, ...parts: RestoredPart[]) =>
-  (await buildStopAndStartSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
+  (await planDeploymentSteps(undefined, undefined, getProtocol(protocol), parts)).start.map(({ run }) => run);
 
 test.each(['canton', 'splice', 'splice-sv'])(
   'a %s participant’s restore instructions re-add keys and DARs before reconnecting',
@@ -34,7 +34,7 @@ test('a Canton mediator’s restore instructions include redoing key rotations',
 test('a network restore plan first disables a participant’s auto-connect, then starts the nodes', async () => {
   const planNode = async (node: string, role: string) => ({
     node,
-    deployment: await buildStopAndStartSteps(undefined, undefined, getProtocol('canton'), [{ component: role, role }]),
+    deployment: await planDeploymentSteps(undefined, undefined, getProtocol('canton'), [{ component: role, role }]),
   });
   const merged = mergeNodeSteps([await planNode('sync', 'sequencer'), await planNode('bank', 'participant')], 'start');
   expect(merged.map(({ run }) => run.slice(0, 24))).toEqual([

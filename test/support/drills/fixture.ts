@@ -20,7 +20,7 @@ import type { LocalStep } from '../../../src/features/backup/runtime/local-step.
 import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readNewestDrillIfTrusted } from '../../../src/vault/sets/drills.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { buildReading, toyProtocol } from '../sets/toy-sets.ts';
@@ -154,7 +154,7 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
         .finally(() => executions.delete(id));
     },
     newest: async (): Promise<DrillRecord | undefined> =>
-      readNewestDrillIfTrusted(vault, 'toy-1', await loadPinnedAndEndorsedKeys(vault, [keys.publicKey])),
+      readNewestDrillIfTrusted(vault, 'toy-1', await resolveTrustedKeys(vault, [keys.publicKey])),
   };
 }
 

@@ -4,7 +4,7 @@ import { type DeliverOptions, type DeliverPorts } from '../../../src/vault/membe
 import { readDeliveryReceiptsNewestFirst } from '../../../src/vault/members/deliveries.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { type ReadBounds, readBackAndVerifyMemberFiles } from '../../../src/vault/members/read-back-member.ts';
+import { type ReadBounds, readBackMemberFiles } from '../../../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
@@ -93,7 +93,7 @@ export function createDeliveryFixture() {
       const found = await readMember(vault, member);
       if (found === undefined) throw new Error(`there is no ${member}`);
       const ports = { ...registry, signer: sharedToySigner, openDestination, signal: AbortSignal.any([]) };
-      return readBackAndVerifyMemberFiles(ports, found.value, bounds);
+      return readBackMemberFiles(ports, found.value, bounds);
     },
     /** Registers a member that lets us read, and makes it a target. */
     joinReadable: async (member: string) => {

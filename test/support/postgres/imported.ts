@@ -3,11 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readAndVerifyDumpFile } from '../../../src/io/postgres/imports/given-dump.ts';
+import { verifyGivenDump } from '../../../src/io/postgres/imports/given-dump.ts';
 
 /** Converts a dump file or folder to the bytes that an import stores. */
 export async function convertFile(file: string): Promise<Buffer> {
-  const dump = await readAndVerifyDumpFile(file, {
+  const dump = await verifyGivenDump(file, {
     queries: [],
     environment: process.env,
     signal: AbortSignal.any([]),

@@ -3,7 +3,7 @@ import { chown, mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type ServerProcess, startServerOrReturnLogTail } from '../../../src/io/postgres/servers/process.ts';
+import { type ServerProcess, tryStartServer } from '../../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { pollUntilDefined } from '../processes.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
@@ -109,7 +109,7 @@ export async function createBackrestRepository(): Promise<BackrestRepository> {
       const settings = { listen_addresses: '127.0.0.1', max_connections: '500', shared_buffers: '16MB', fsync: 'off' };
       const written = await readFile(join(data, 'postgresql.auto.conf'), 'utf8');
       const restore_command = `PGBACKREST_CONFIG=${config} ${/^restore_command = '(.*)'$/m.exec(written)?.[1]}`;
-      const server = await startServerOrReturnLogTail(like.tools, place, owner, {
+      const server = await tryStartServer(like.tools, place, owner, {
         ...settings,
         max_wal_senders: '2',
         restore_command,

@@ -3,7 +3,7 @@ import { chown, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { startServerOrReturnLogTail } from '../../../src/io/postgres/servers/process.ts';
+import { tryStartServer } from '../../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 
 /** Settings with which a server can have standbys, and commits wait for those that it names. */
@@ -29,7 +29,7 @@ export async function startStandby(primary: ThrowawayPostgres, name: string): Pr
     await promisify(execFile)(join(tools, 'pg_basebackup'), args, { ...owner, cwd: folder });
     // PostgreSQL replays a log only with at least the connections of the server that wrote it.
     const settings = { max_connections: '500', shared_buffers: '16MB', listen_addresses: '127.0.0.1', fsync: 'off' };
-    const server = await startServerOrReturnLogTail(tools, folder, owner, {
+    const server = await tryStartServer(tools, folder, owner, {
       ...REPLICATION_SETTINGS,
       ...settings,
       hot_standby: 'on',

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { restoreAndSwapDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
+import { restorePlannedDatabases } from '../../../src/features/restore/apply/apply-plan.ts';
 import { createAgeDecryption } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
@@ -20,7 +20,7 @@ export interface CrashRequest {
 
 const request = JSON.parse(readFileSync(0, 'utf8')) as CrashRequest;
 let seen = 0;
-await restoreAndSwapDatabases(RestorePlan.parse(request.plan), {
+await restorePlannedDatabases(RestorePlan.parse(request.plan), {
   vault: createFolderVault(request.vault),
   publicKeys: [request.publicKey],
   lookupProtocol: getProtocol,

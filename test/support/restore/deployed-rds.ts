@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { jest } from '@jest/globals';
-import { createIdentitiesAndRdsTrackers } from '../../../lambdas/capture-trackers.ts';
+import { createCaptureTrackers } from '../../../lambdas/capture-trackers.ts';
 import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
 import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
@@ -107,7 +107,7 @@ export async function deployToFakeRds(nodes: string) {
       const run = buildToyRun(`run-${runs}`, { network, node: request.node, protocol, components });
       const steps = createToySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
       steps.ports.captures = createCaptureDispatcher({
-        trackers: createIdentitiesAndRdsTrackers(deps),
+        trackers: createCaptureTrackers(deps),
         findSource: (name, component) =>
           createCaptureSourceByKind(getCaptureSources(deployed)[name]?.[component], deps),
       });

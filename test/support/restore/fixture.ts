@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { buildStopAndStartCommands } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import { buildRestorePlan, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ApplyOptions } from '../../../src/features/restore/apply/apply-plan.ts';
@@ -15,7 +15,7 @@ import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
-import { verifySetStructureAndLoad } from '../../../src/vault/verify/verified-set.ts';
+import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';
 import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 import { runBackupInProcess } from '../sets/splice-backups.ts';
 import { generateKeys, type Keys } from '../sets/toy-sets.ts';
@@ -74,7 +74,7 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
         url: network.server.url(component === 'participant' ? `${name}_participant` : `${name}_app`),
       });
       const verifyOptions = { vault, publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
-      const { manifest, proof } = await verifySetStructureAndLoad('validator-1', 1, verifyOptions);
+      const { manifest, proof } = await loadCheckedSet('validator-1', 1, verifyOptions);
       const target = (component: string) => ({
         server: formatServerAddress(source(component)),
         database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
@@ -85,7 +85,7 @@ export async function startRestoreFixture(): Promise<RestoreFixture> {
         vault: vault.url,
         manifest,
         accepted: [],
-        deployment: buildStopAndStartCommands(undefined),
+        deployment: buildDeploymentSteps(undefined),
         protocol: splice,
         artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
         targets: {

@@ -7,11 +7,7 @@ import { createLocalCaptures, type LocalCapture } from '../../../src/features/ba
 import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
 import { type BackupState, createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import {
-  buildBackupRunInput,
-  type PreparedNode,
-  prepareNodeDatabasesAndOrder,
-} from '../../../src/features/shared/nodes.ts';
+import { buildBackupRunInput, type PreparedNode, prepareSetNode } from '../../../src/features/shared/nodes.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../src/local/holder.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
@@ -49,7 +45,7 @@ export async function loadFirstNode({
   };
   const [node] = config.nodes;
   if (node === undefined) throw new Error('the config has no node');
-  return { loaded, prepared: await prepareNodeDatabasesAndOrder(loaded, node) };
+  return { loaded, prepared: await prepareSetNode(loaded, node) };
 }
 
 /** How each component is captured, as the CLI makes it. */

@@ -1,8 +1,8 @@
 import type { HealthFinding } from '../../../src/core/findings.ts';
 import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
-import { registerAndCheckMember } from '../../../src/features/members/add.ts';
-import { deliverToMembers } from '../../../src/features/members/deliver.ts';
+import { addCheckedMember } from '../../../src/features/members/add.ts';
+import { runDelivery } from '../../../src/features/members/deliver.ts';
 import { acceptRollback } from '../../../src/features/restore/accept-rollback.ts';
 import { type CatchUpRequest, catchUpVault } from '../../../src/features/restore/catch-up.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
@@ -164,7 +164,7 @@ export async function registerMember(sim: Simulation, member: string): Promise<v
   sim.members.set(member, state);
   sim.folders.set(folder, state);
   await runCheckedCommand(sim, `members add ${member}`, (ctx) =>
-    registerAndCheckMember(ctx, { member, folder, deliver: true }),
+    addCheckedMember(ctx, { member, folder, deliver: true }),
   );
 }
 
@@ -194,7 +194,7 @@ const ACTIONS: readonly [RegExp, (sim: Simulation, match: readonly string[]) => 
   [
     /deliver --member ([\w-]+)/,
     (sim, [, member = '']) =>
-      runCheckedCommand(sim, `deliver --member ${member}`, (ctx) => deliverToMembers(ctx, { member })),
+      runCheckedCommand(sim, `deliver --member ${member}`, (ctx) => runDelivery(ctx, { member })),
   ],
 ];
 

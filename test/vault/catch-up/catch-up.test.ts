@@ -15,7 +15,7 @@ import { appendRestoreEntry, findNewestRestoreOrUndo } from '../../../src/vault/
 import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
@@ -73,7 +73,7 @@ const plan = (vault: Vault, copy: Vault, network = 'toy-net') =>
 async function catchUp(vault: MemoryVault, copy: Vault, network?: string) {
   const planned = await plan(vault, copy, network);
   const fork = planned && (await applyCatchUp(planned, copy, { vault, janitor: vault, clock, signal, onObject() {} }));
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   return { fork, own: await carryOverForks({ vault, trust, signer: keys.signer, clock, signal }) };
 }
 

@@ -6,7 +6,7 @@ import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
 import { carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
 import { type CatchUpPlan, planCatchUp } from '../../../src/vault/catch-up/plan.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';
@@ -46,7 +46,7 @@ test('resyncing a diverged S3 vault from its off-site copy needs permission to d
   expect(await verifyVault({ ...verifying, vault, depth: 'bytes' })).toMatchObject({ status: 'proven' });
 
   await applyCatchUp(plan, second, { ...ports, janitor: createS3Janitor(at('first')) });
-  const trust = await loadPinnedAndEndorsedKeys(vault, verifying.publicKeys);
+  const trust = await resolveTrustedKeys(vault, verifying.publicKeys);
   await carryOverForks({ ...ports, trust, signer: keys.signer });
   await copyMissingVaultObjects(vault, second);
   expect(await verifyVault({ ...verifying, vault: second, depth: 'bytes' })).toMatchObject({

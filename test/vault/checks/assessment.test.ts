@@ -8,7 +8,7 @@ import { createVaultCheckJobs } from '../../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../../src/vault/checks/ports.ts';
 import { recordResults } from '../../../src/vault/evidence.ts';
 import { forwardVault } from '../../../src/vault/forward.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
@@ -25,7 +25,7 @@ async function createVault(...hours: number[]): Promise<MemoryVault> {
   return vault;
 }
 
-const readTrust = (vault: Vault) => loadPinnedAndEndorsedKeys(vault, [keys.publicKey]);
+const readTrust = (vault: Vault) => resolveTrustedKeys(vault, [keys.publicKey]);
 
 async function record(vault: Vault, n: number, result: Result) {
   const writer = { vault, network, trust: await readTrust(vault), signer: keys.signer, by: 'test' };

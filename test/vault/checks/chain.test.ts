@@ -4,7 +4,7 @@ import { readValidHistory } from '../../../src/features/restore/apply/chain/vali
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { readChainState } from '../../../src/vault/chain/state.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
@@ -23,7 +23,7 @@ async function buildPorts() {
     now,
     network: NETWORK,
     lookupProtocol: getProtocol,
-    readTrust: () => loadPinnedAndEndorsedKeys(vault, publicKeys),
+    readTrust: () => resolveTrustedKeys(vault, publicKeys),
     verifySnapshots: async () => [],
     inspectSecret: async () => ({}),
     readEvidence: async () => NO_EVIDENCE,

@@ -10,7 +10,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
 import { updateRecordedSchedule } from '../../../src/vault/schedules.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   CHAIN,
@@ -170,7 +170,7 @@ describe('the RPO', () => {
     for (const policy of [undefined, ...policies.map((nodes) => ({ ...POLICY, nodes }))])
       expect(findRow(await fixture.report({ policy }), 'rpo')?.figures).toMatchObject({ exceededSeconds: 10 * 3600 });
     fixture.setHour(16);
-    const trust = await loadPinnedAndEndorsedKeys(fixture.vault, [fixture.keys.publicKey]);
+    const trust = await resolveTrustedKeys(fixture.vault, [fixture.keys.publicKey]);
     const writer = { ...fixture.registry, trust, signer: fixture.keys.signer };
     await updateRecordedSchedule(writer, 'toy-1', () => ({ ...schedule, enabled: false }));
     expect(findRow(await fixture.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });

@@ -12,7 +12,7 @@ export function defineSetup(command: Command, act: HandlerFactory): void {
   command
     .description('create this node’s key and the plugin’s settings, and print the remaining steps')
     .option('--node <name>', 'the name under which the replica stores this node (default: lightning)')
-    .option('--replica <host:port=pin>', 'the replica’s address and pin, as it prints them', parseReplicaAddressAndPin)
+    .option('--replica <host:port=pin>', 'the replica’s address and pin, as it prints them', parseReplicaOption)
     .option(
       '--alone-after <seconds>',
       'how long the node waits for an unreachable replica before it continues alone (default: 0, always wait)',
@@ -33,7 +33,7 @@ async function runPluginSetup(cli: CliContext, flags: Flags, args: readonly stri
   };
 }
 
-function parseReplicaAddressAndPin(text: string, previous: Flags['replica']): Flags['replica'] {
+function parseReplicaOption(text: string, previous: Flags['replica']): Flags['replica'] {
   if (previous !== undefined) throw new InvalidArgumentError('a node has one replica, so give it once.');
   const [, host = '', port, pin = ''] = /^\[?(.+?)\]?:(\d{1,5})=([0-9a-f]{64})$/i.exec(text) ?? [];
   if (host === '') throw new InvalidArgumentError('it must be HOST:PORT=PIN, as the replica prints it.');

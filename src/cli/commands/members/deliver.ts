@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type DeliverRequest, deliverToMembers } from '../../../features/members/deliver.ts';
+import { type DeliverRequest, runDelivery } from '../../../features/members/deliver.ts';
 import { DeliverJson, toDeliverJson } from '../../../features/members/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -21,7 +21,7 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 export async function runDeliver(cli: CliContext, request: DeliverRequest): Promise<CommandResult> {
-  const result = await deliverToMembers(await loadContext(cli), request);
+  const result = await runDelivery(await loadContext(cli), request);
   const text = formatDelivery(result, cli.flags.verbose === true);
   return { exit: EXITS[result.status], code: result.status, data: toDeliverJson(result), schema: DeliverJson, text };
 }

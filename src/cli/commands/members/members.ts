@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { MemberChange } from '../../../core/members/api.ts';
-import { type AddMemberRequest, registerAndCheckMember } from '../../../features/members/add.ts';
+import { type AddMemberRequest, addCheckedMember } from '../../../features/members/add.ts';
 import { testMemberDestinations } from '../../../features/members/check.ts';
 import * as json from '../../../features/members/json.ts';
 import { listMembers } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
-import { readAndOptionallySaveReceipts } from '../../../features/members/receipts.ts';
+import { fetchMemberReceipts } from '../../../features/members/receipts.ts';
 import { resumeMemberIfCheckPasses } from '../../../features/members/resume.ts';
 import {
   assertReasonIsOneShortLine,
@@ -120,7 +120,7 @@ async function runListMembers(cli: CliContext): Promise<CommandResult> {
 }
 
 export const runAddMember = async (cli: CliContext, flags: AddFlags, [member = '']: Args): Promise<CommandResult> =>
-  toCommandResult(cli, await registerAndCheckMember(await loadContext(cli), { ...flags, member }));
+  toCommandResult(cli, await addCheckedMember(await loadContext(cli), { ...flags, member }));
 
 async function runCheckMemberDestinations(cli: CliContext, _: object, [member]: Args): Promise<CommandResult> {
   const checks = await testMemberDestinations(await loadContext(cli), { member });
@@ -153,7 +153,7 @@ const runRemoveMember = async (cli: CliContext, _: object, [member = '']: Args):
 
 async function runExportReceipts(cli: CliContext, { out }: { out?: string }, [member = '']: Args) {
   if (out === '') throw new UsageError('--out is empty', 'Name the folder for the receipts.');
-  const result = await readAndOptionallySaveReceipts(await loadContext(cli), { member, folder: out });
+  const result = await fetchMemberReceipts(await loadContext(cli), { member, folder: out });
   const code = result.receipts.length === 0 ? 'NO_RECEIPTS' : 'RECEIPTS';
   const text = formatReceiptCountSummary(result);
   return { exit: 0, code, data: json.toMemberReceiptsJson(result), schema: json.MemberReceiptsJson, text } as const;

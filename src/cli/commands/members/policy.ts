@@ -1,10 +1,6 @@
 import { type Command, Option } from 'commander';
 import { MemberPolicyJson, toMemberPolicyJson } from '../../../features/members/policy/json.ts';
-import {
-  buildMemberBucketTemplateOrPolicy,
-  type MemberPolicy,
-  type PolicyRequest,
-} from '../../../features/members/policy/policy.ts';
+import { buildMemberTemplate, type MemberPolicy, type PolicyRequest } from '../../../features/members/policy/policy.ts';
 import { TEMPLATES, type TemplateKind } from '../../../features/members/policy/templates.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -34,7 +30,7 @@ export const addTemplateOptions = (command: Command, bucketHelp: string): Comman
     .option('--grant-reads', 'allow the operator to read delivered files, to verify that they have not changed');
 
 async function runPrintPolicyTemplate(cli: CliContext, { for: kind, ...flags }: Flags): Promise<CommandResult> {
-  return toPolicyCommandResult(await buildMemberBucketTemplateOrPolicy(await loadContext(cli), { ...flags, kind }));
+  return toPolicyCommandResult(await buildMemberTemplate(await loadContext(cli), { ...flags, kind }));
 }
 
 export function toPolicyCommandResult(policy: MemberPolicy): CommandResult {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { checkPositionsAndRecordOutcome } from '../../../features/restore/check.ts';
+import { checkRestoredNetwork } from '../../../features/restore/check.ts';
 import { ChainCheckJson, checkRestoredChain } from '../../../features/restore/plan/check/chain.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
 import { readCheckableOrChainPlan } from '../../../features/restore/plan-file.ts';
@@ -49,7 +49,7 @@ async function runRestoreCheck(
   }
   if (rpc !== undefined)
     throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
-  const result = await checkPositionsAndRecordOutcome(await loadContext(cli, access), {
+  const result = await checkRestoredNetwork(await loadContext(cli, access), {
     plan,
     file,
     wait,

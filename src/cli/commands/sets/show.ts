@@ -12,7 +12,7 @@ import {
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
-import { formatChainBackup, formatSetDetails } from '../../render/sets/show.ts';
+import { formatChainManifest, formatSetDetails } from '../../render/sets/show.ts';
 import { getSignatureExitCode } from './signature-exit.ts';
 
 interface Options extends VaultAccess {
@@ -38,7 +38,7 @@ async function runShowSet(
   const request = { set, node: options.node };
   const chain = await findChainBackupDetails(ctx, request);
   if (chain !== undefined) {
-    const text = formatChainBackup(chain, cli.clock.now());
+    const text = formatChainManifest(chain, cli.clock.now());
     const exit = getSignatureExitCode(chain.signature);
     return { exit, code: 'SET', data: toChainBackupDetailsJson(chain), schema: ChainBackupDetailsJson, text };
   }

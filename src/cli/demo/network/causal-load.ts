@@ -42,9 +42,7 @@ export async function startSimulatedLedgerTraffic(options: LoadOptions): Promise
   const progress = { ledgerEnd: position.offset, ingested: position.offset };
   const abort = new AbortController();
   const enqueue = pLimit(1);
-  const ended = repeatAtRate(options, abort.signal, () =>
-    enqueue(() => commitUpdateToParticipantThenApp(options, position, progress)),
-  );
+  const ended = repeatAtRate(options, abort.signal, () => enqueue(() => commitUpdate(options, position, progress)));
   // Avoids an unhandled rejection. Callers of `waitForOffset` and `stop` still see the error.
   ended.catch(() => {});
   return {
@@ -78,7 +76,7 @@ async function repeatAtRate({ updatesPerSecond }: LoadOptions, signal: AbortSign
   }
 }
 
-async function commitUpdateToParticipantThenApp(
+async function commitUpdate(
   { app, participant, now }: LoadOptions,
   position: Position,
   progress: { ledgerEnd: bigint; ingested: bigint },

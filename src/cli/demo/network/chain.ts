@@ -38,7 +38,7 @@ export async function startDemoChain({ genesis, ...options }: DemoChainOptions):
   const names = [MONITOR, ...VALIDATORS];
   const ports = await reserveFreePorts(names.length);
   const getPort = (name: string) => ports[names.findIndex((each) => each === name)] ?? 0;
-  const getNodeNameAndUrl = (name: string) => ({ name, url: `http://127.0.0.1:${getPort(name)}` });
+  const getRpcNode = (name: string) => ({ name, url: `http://127.0.0.1:${getPort(name)}` });
   const running = new Map<string, Anvil>();
   let height = 0;
   const mineAllNodesToHeight: DemoChain['grow'] = async (targetHeight) => {
@@ -60,8 +60,8 @@ export async function startDemoChain({ genesis, ...options }: DemoChainOptions):
   try {
     for (const name of names) await startNode(name);
     return {
-      monitor: getNodeNameAndUrl(MONITOR),
-      validators: VALIDATORS.map(getNodeNameAndUrl),
+      monitor: getRpcNode(MONITOR),
+      validators: VALIDATORS.map(getRpcNode),
       grow: mineAllNodesToHeight,
       stopNode,
       startNode,

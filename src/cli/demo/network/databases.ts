@@ -29,10 +29,7 @@ const HISTORY_EVERY_MICROSECONDS = 250_000;
 export const formatHexOffset = (offset: bigint): string => offset.toString(16).padStart(18, '0');
 
 /** Creates the tables in both empty databases, with the rows of a newly onboarded validator. */
-export async function createAndSeedDemoTables(
-  { app, participant }: DemoDatabases,
-  identity: DemoParticipant,
-): Promise<void> {
+export async function createDemoTables({ app, participant }: DemoDatabases, identity: DemoParticipant): Promise<void> {
   await participant.exec(PARTICIPANT_SCHEMA);
   await participant.query('INSERT INTO common_node_id VALUES ($1, $2)', [identity.identifier, identity.namespace]);
   for (const { fingerprint, purpose, keyPair, name } of identity.keys) {

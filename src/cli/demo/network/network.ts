@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type CausalLoad, startSimulatedLedgerTraffic } from './causal-load.ts';
-import { createAndSeedDemoTables, insertFillerEvents } from './databases.ts';
+import { createDemoTables, insertFillerEvents } from './databases.ts';
 import type { Engine } from './engines.ts';
 import { type OAuthServer, startOAuthServer } from './oauth-server.ts';
 import { createDemoParticipant, type DemoParticipant } from './participant.ts';
@@ -46,7 +46,7 @@ export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNet
   };
   try {
     const who = options.who ?? createDemoParticipant('demo-validator');
-    await createAndSeedDemoTables(engine.databases, who);
+    await createDemoTables(engine.databases, who);
     await insertFillerEvents(engine.databases.participant, options.megabytes, now());
     const client = {
       clientId: 'ledgerhold-demo',

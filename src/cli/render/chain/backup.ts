@@ -1,20 +1,20 @@
 import { type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import type { ChainBackup } from '../../../features/backup/chain/backup.ts';
+import type { ChainBackupOutcome } from '../../../features/backup/chain/backup.ts';
 import type { ImportedHistory } from '../../../features/backup/import/import-history.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
 /** The first line of a backup's result, for sets and chains alike. */
-export function formatBackupHeading({ outcome, manifest }: ChainBackup | SetBackup, summary: string): string {
+export function formatBackupHeading({ outcome, manifest }: ChainBackupOutcome | SetBackup, summary: string): string {
   const { node, seq, slot } = manifest.value;
   return outcome === 'sealed'
     ? `Backup ${node}/${seq} finished: ${summary}`
     : `Nothing to do: the backup for ${slot} exists already, as ${node}/${seq}`;
 }
 
-export function formatChainBackup(backup: ChainBackup, duration: string): string[] {
+export function formatChainBackup(backup: ChainBackupOutcome, duration: string): string[] {
   const { manifest, files, left } = backup;
   const { head, orphaned } = manifest.value;
   const agreed = files[0]?.evidence.answers.filter(({ outcome }) => outcome === 'agrees');
@@ -31,7 +31,7 @@ export function formatChainBackup(backup: ChainBackup, duration: string): string
   ];
 }
 
-export const formatChainBackupDetails = (backup: ChainBackup | ImportedHistory): string[] =>
+export const formatChainBackupDetails = (backup: ChainBackupOutcome | ImportedHistory): string[] =>
   formatTable([
     ['  vault', backup.vault.url],
     ['  history', formatCount('records' in backup ? backup.records.length : backup.historyFiles, 'file')],
@@ -39,7 +39,7 @@ export const formatChainBackupDetails = (backup: ChainBackup | ImportedHistory):
     ['  manifest', backup.manifest.sha256],
   ]);
 
-function formatExportedFiles({ files, backlog }: ChainBackup, duration: string): string {
+function formatExportedFiles({ files, backlog }: ChainBackupOutcome, duration: string): string {
   if (files.length > 0) return `${formatCount(files.length, 'file')}, ${formatTotalSize(files)} in ${duration}`;
   return `nothing to export, ${backlog === undefined ? 'the chain has not grown' : 'no new block is final'}`;
 }

@@ -37,7 +37,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
     ...formatRowsThatHaveText([
       ...(isVerbose ? details : []),
       ['unfinished', chain.unfinished ? UNFINISHED : undefined],
-      ['would lose', formatRpoAndBacklog(chain)],
+      ['would lose', formatChainRpo(chain)],
       ...chain.replaced.map((each) => [
         'REPLACED',
         `${formatTimeAgo(each.at, now)}: ${describeReplacedFinalBlocks(each)}`,
@@ -50,7 +50,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
   ];
 }
 
-function formatRpoAndBacklog({ backlog, rpoSeconds, last }: ChainStatus): string | undefined {
+function formatChainRpo({ backlog, rpoSeconds, last }: ChainStatus): string | undefined {
   if (backlog === undefined || rpoSeconds === undefined) return undefined;
   return `${formatSeconds(rpoSeconds)}: ${describeBacklog(backlog, last?.value.head?.number ?? -1)}`;
 }

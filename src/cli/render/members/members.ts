@@ -23,7 +23,7 @@ export const formatDestination = ({ destination }: Pick<Member, 'destination'>):
 export function isUpToDate({ status, isDisabled }: MemberList['members'][number]): boolean {
   const { member, chains, readBack } = status;
   const isReceiving = member.state === 'active' && member.environmentBackupTarget && !isDisabled;
-  const hasErrors = buildErrorAndRetryRows(member).length > 0 || (readBack?.fault ?? null) !== null;
+  const hasErrors = buildProblemRows(member).length > 0 || (readBack?.fault ?? null) !== null;
   return isReceiving && !hasErrors && chains.every(({ manifests }) => manifests === 0);
 }
 
@@ -95,7 +95,7 @@ const formatMemberDetails = (member: Member, now: Date, isDisabled = false, more
     ['destination', formatDestination(member)],
     ...(member.chains === null ? [] : [['chains', member.chains.join(', ') || 'none']]),
     buildCheckRow(member, now),
-    ...buildErrorAndRetryRows(member),
+    ...buildProblemRows(member),
     ...more,
   ]),
 ];
@@ -133,7 +133,7 @@ export const buildFaultRows = ({ check, fault }: Pick<Member, 'check' | 'fault'>
     ],
   );
 
-function buildErrorAndRetryRows(member: Member): string[][] {
+function buildProblemRows(member: Member): string[][] {
   const { state, fault, retry } = member;
   const faults = buildFaultRows(member);
   // The remedy of a suspension by an operator names the command already.
@@ -150,7 +150,7 @@ function buildErrorAndRetryRows(member: Member): string[][] {
 export const formatMemberDeliverySummary = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
   formatMemberStateHeading(status.member, isDisabled),
   ...formatIndentedLabelTable([
-    ...buildErrorAndRetryRows(status.member),
+    ...buildProblemRows(status.member),
     buildDeliveredRow(status, now),
     ...buildLagRows(status.member, status, now),
   ]),

@@ -7,7 +7,7 @@ import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts'
 export const formatChainRestoreDryRun = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
   `The history of ${plan.node} is valid up to ${plan.set}, and its client is installed. Nothing was changed.`,
   `A restore would import ${formatCount(plan.files.length, 'file')}, blocks 0 to ${plan.head.number}, into ${datadir}. The files are verified during the restore.`,
-  ...formatComparedNodesAndCopies(survivors),
+  ...formatSurvivors(survivors),
 ];
 
 const PRIVATE_STATE_ROWS: Readonly<Record<ChainRestored['privateState'], readonly string[][]>> = {
@@ -27,14 +27,14 @@ export function renderRestoredChain(result: ChainRestored): string[] {
       ...PRIVATE_STATE_ROWS[privateState],
       ...result.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...formatComparedNodesAndCopies(result.survivors),
+    ...formatSurvivors(result.survivors),
     ...formatBulletSectionIfAny('Still missing; get it from another place:', plan.notInFiles),
     ...formatBulletSectionIfAny('And then:', result.after),
     ...formatNodeStartCommands(result.start),
   ];
 }
 
-export function formatComparedNodesAndCopies(survivors: readonly Survivor[]): string[] {
+export function formatSurvivors(survivors: readonly Survivor[]): string[] {
   const lines = survivors.map(({ text }) => text);
   return formatBulletSectionIfAny(
     'Other nodes and copies:',

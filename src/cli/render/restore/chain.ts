@@ -1,13 +1,13 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ChainPlanResult } from '../../../features/restore/chain-plan.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import { formatComparedNodesAndCopies, formatNodeStartCommands } from './apply-chain.ts';
+import { formatNodeStartCommands, formatSurvivors } from './apply-chain.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 /** The maximum number of commands shown. The plan file has all of them. */
 const MAX_STEPS = 12;
 
-export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanResult): string[] {
+export function formatChainRestorePlan({ plan, file, genesis, now, apply }: ChainPlanResult): string[] {
   const { set, sealedAt, files, head, steps, accepted } = plan;
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const more = steps.length - MAX_STEPS;
@@ -22,7 +22,7 @@ export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanRe
       ...(genesis === undefined ? [] : [['  genesis', `${genesis}, changed for the import: same genesis hash`]]),
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
-    ...formatComparedNodesAndCopies(plan.survivors ?? []),
+    ...formatSurvivors(plan.survivors ?? []),
     ...formatBulletSectionIfAny(
       'Do not restore yet; `restore apply` refuses this plan, unless --accept names the hazard:',
       (plan.conflicts ?? []).map(({ hazard, why, remedy }) => `${hazard}: ${why}. ${remedy}`),

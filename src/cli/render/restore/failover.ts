@@ -53,7 +53,7 @@ export function formatFailoverPlan({ plan, assessment, file, check, repair }: Fa
     '',
     'Then restore what is ahead from a backup that fits:',
     `  ${repair}`,
-    ...formatWaitsAndLostCommitNotes(plan, check),
+    ...formatLastSteps(plan, check),
   ];
 }
 
@@ -69,10 +69,7 @@ const formatRestoreCheckInstruction = (checkCommand: string | undefined): string
 export const AFTER_FAILOVER = 'An asynchronous standby may lack the last commits:';
 
 /** Formats a failover's last steps: what to wait for before submitting commands, and the effects of lost commits. */
-const formatWaitsAndLostCommitNotes = (
-  { waits = [], after = [] }: FailoverPlan,
-  checkCommand: string | undefined,
-): string[] => [
+const formatLastSteps = ({ waits = [], after = [] }: FailoverPlan, checkCommand: string | undefined): string[] => [
   ...formatBulletSectionIfAny(
     'Keep applications from submitting, or a command can be accepted twice, because its deduplication may be lost:',
     waits.map(describeWait),
@@ -98,7 +95,7 @@ const formatPromotionSteps = (
   ...formatRestoreCheckInstruction(checkCommand),
   ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(plan)),
   ...formatCommandSectionIfAny('Then start, in this order:', plan.start),
-  ...formatWaitsAndLostCommitNotes(plan, checkCommand),
+  ...formatLastSteps(plan, checkCommand),
   ...formatBulletSectionIfAny('And afterwards:', [
     'Write the new addresses into the config, and run `ledgerhold backup` for each node that has moved.',
     'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',

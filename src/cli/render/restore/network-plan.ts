@@ -3,9 +3,9 @@ import type { NetworkPlanResult } from '../../../features/restore/plan/network/p
 import { listServerRestoreSections } from '../../../features/restore/plan/runbooks/servers.ts';
 import {
   APPROVAL_TITLE,
+  describeAfterStart,
   describeCaution,
-  describeCautionsAndWaits,
-  describeChoice,
+  describePlannedPart,
   describeStepsForOutsideMembers,
   describeWait,
   formatPartId,
@@ -27,7 +27,7 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
   const approvals = restores.flatMap(({ approve }) => approve ?? []);
   return [
     `The network ${network} has lost ${lost.join(', ')}`,
-    ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
+    ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describePlannedPart(part)])),
     ...formatRejectedChoices(parts),
     ...formatBulletSectionIfAny(
       'No backup of these is consistent with the rest. What you can do instead:',
@@ -56,7 +56,7 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
           ...formatCommandSectionIfAny('Then let the servers archive again:', servers?.archive ?? []),
           ...formatCommandSectionIfAny('Then start them, in this order:', start),
           ...formatCommandSectionIfAny('When they run, make new base backups:', servers?.backup ?? []),
-          ...formatBulletSectionIfAny('And afterwards:', describeCautionsAndWaits(plan)),
+          ...formatBulletSectionIfAny('And afterwards:', describeAfterStart(plan)),
           ...(waits.length === 0 ? [] : ['`restore check` shows when these waits are over.']),
           ...formatBulletSectionIfAny('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
           '',
@@ -67,7 +67,7 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
 
 export const formatPgBackRestRestorePlan = ({ plan, folder }: NetworkPlanResult): string[] => [
   `Plan to restore ${plan.network} by the logs that pgBackRest has archived`,
-  ...formatTable(plan.parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
+  ...formatTable(plan.parts.map((part) => [`  ${formatPartId(part)}`, describePlannedPart(part)])),
   ...formatBulletSectionIfAny('This is lost:', plan.loses),
   ...formatBulletSectionIfAny('Before you begin:', plan.cautions.map(describeCaution)),
   ...listServerRestoreSections(plan).flatMap(([title, steps], index) =>

@@ -1,5 +1,5 @@
 import type { RestorePlanResult } from '../../../features/restore/plan.ts';
-import { formatChainPlan } from './chain.ts';
+import { formatChainRestorePlan } from './chain.ts';
 import { formatNetworkPlan, formatPgBackRestRestorePlan } from './network-plan.ts';
 import { formatNodePlan } from './node-plan.ts';
 
@@ -8,7 +8,7 @@ export function formatRestorePlan(result: RestorePlanResult): string[] {
     case 'node':
       return formatNodePlan(result);
     case 'chain':
-      return formatChainPlan(result);
+      return formatChainRestorePlan(result);
     case 'network':
       return formatNetworkPlan(result.plan, result.folder, result.now);
     case 'servers':
@@ -16,12 +16,12 @@ export function formatRestorePlan(result: RestorePlanResult): string[] {
     case 'nodes':
       return [
         ...result.plans.flatMap((each) => [...formatRestorePlan(each), '']),
-        ...formatConflictsOrRestoreAdvice(result.conflicts),
+        ...formatRestoreAdvice(result.conflicts),
       ];
   }
 }
 
-const formatConflictsOrRestoreAdvice = (conflicts: readonly string[]): string[] =>
+const formatRestoreAdvice = (conflicts: readonly string[]): string[] =>
   conflicts.length === 0
     ? ['Restore all of these before you start any. Then start them in this order.']
     : [

@@ -28,7 +28,7 @@ export function createCaptureProgress(
             computeRate(event.progress.bytes, getElapsedSeconds(component)),
           );
         case 'ended':
-          return view.end(component, formatCaptureSizeAndDuration(event.captured, getElapsedSeconds(component)));
+          return view.end(component, formatCaptureResult(event.captured, getElapsedSeconds(component)));
         case 'failed':
           return view.fail(component, getErrorMessage(event.error));
       }
@@ -37,7 +37,7 @@ export function createCaptureProgress(
   };
 }
 
-function formatCaptureSizeAndDuration(captured: Captured, seconds: number): string {
+function formatCaptureResult(captured: Captured, seconds: number): string {
   if (captured.artifacts.some(isRdsSnapshotArtifact)) return `snapshot in RDS, after ${formatSeconds(seconds)}`;
   const outside = captured.physical?.id ?? captured.notes[VOLUME_FACT];
   if (outside !== undefined) return `${outside}, after ${formatSeconds(seconds)}`;

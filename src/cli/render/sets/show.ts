@@ -34,13 +34,13 @@ export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean)
       ),
     ]),
     ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts, isVerbose)),
-    ...formatComparisonsAndVerdictReasons(value.verdict),
+    ...formatOrderVerdict(value.verdict),
     '',
     NOT_VERIFIED,
   ];
 }
 
-export function formatChainBackup(backup: ChainBackupDetails, now: Date): string[] {
+export function formatChainManifest(backup: ChainBackupDetails, now: Date): string[] {
   const { head, orphaned } = backup.manifest.value;
   const replaced = `${formatCount(orphaned.length, 'earlier file')}, after a reorganisation`;
   return [
@@ -95,21 +95,21 @@ function formatComponent(
       ['  from', start === undefined ? 'its start receipt is missing' : start.value.source.at],
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
       ...(predecessors.length === 0 ? [] : [['  after', predecessors.join(', ')]]),
-      ...artifacts.map((artifact) => ['  file', formatArtifactKeyAndSizes(artifact, notes)]),
-      ...buildIdentityAndPositionRows(reading),
+      ...artifacts.map((artifact) => ['  file', formatArtifact(artifact, notes)]),
+      ...buildReadingRows(reading),
       ...(isVerbose ? facts.map(([name, text]) => [`  ${name}`, text]) : []),
     ]),
   ];
 }
 
-const formatArtifactKeyAndSizes = (artifact: Artifact, notes: EndReceipt['notes']): string => {
+const formatArtifact = (artifact: Artifact, notes: EndReceipt['notes']): string => {
   const stored = isChunked(artifact)
     ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored')
     : artifact.size;
   return `${artifact.key}, ${formatBytes(artifact.plain.size)}, stored as ${formatBytes(stored)}`;
 };
 
-function buildIdentityAndPositionRows(reading: EndReceipt['reading']): string[][] {
+function buildReadingRows(reading: EndReceipt['reading']): string[][] {
   if (reading === undefined) return [];
   if (reading.status === 'unknown') return [['  position', `unknown: ${reading.reason}`]];
   return [
@@ -121,7 +121,7 @@ function buildIdentityAndPositionRows(reading: EndReceipt['reading']): string[][
   ];
 }
 
-function formatComparisonsAndVerdictReasons(verdict: Verdict): string[] {
+function formatOrderVerdict(verdict: Verdict): string[] {
   const why = verdict.status === 'unknown' ? verdict.reasons : verdict.status === 'violated' ? verdict.violations : [];
   return [
     ...(verdict.comparisons.length === 0 ? [] : ['']),

@@ -1,4 +1,4 @@
-import { type DrillRecord, findFirstWorstOrLastStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
+import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
@@ -32,7 +32,7 @@ function formatDrill(drill: DrillRecord, now: Date): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
   const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
   if (outcome !== 'passed') {
-    const { name = 'no step', text = '' } = findFirstWorstOrLastStep(steps) ?? {};
+    const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
     return `${ended}: ${getStepLabel(name)}: ${text}`;
   }
   const took =

@@ -12,7 +12,7 @@ import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
 import { formatSourceWithoutCredentials } from '../../../io/postgres/connection.ts';
 import { getProtocol } from '../../../protocols/step-protocols.ts';
 import { getAttemptPrefix } from '../../../vault/layout.ts';
-import { assertAndRenewLease, type LeasePorts } from '../../../vault/leases.ts';
+import { confirmLease, type LeasePorts } from '../../../vault/leases.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { writeDumpResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
 import type { Environment } from '../../shared/context.ts';
@@ -58,12 +58,12 @@ export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Pr
 
 async function runDumpAttempt(task: DumpTask, signal: AbortSignal): Promise<void> {
   const { order, vault, clock } = task;
-  await assertAndRenewLease(task, order);
+  await confirmLease(task, order);
   await writeHeartbeat(vault, order, 1, clock.now(), 0);
   try {
     const captured = await withHeartbeat(task, signal, (watch) => dumpDatabaseIfAllowed(task, watch));
     // The lease is checked again, so that a superseded attempt stores no result.
-    await assertAndRenewLease(task, order);
+    await confirmLease(task, order);
     await writeDumpResult(vault, order, { status: 'captured', captured });
   } catch (error) {
     if (!(error instanceof StaleFence))
@@ -133,7 +133,7 @@ async function writeHeartbeatsUntilAborted(
     await setTimeout(order.heartbeatSeconds * 1000, undefined, { signal: finished }).catch(() => {});
     if (finished.aborted) return;
     try {
-      await assertAndRenewLease(task, order);
+      await confirmLease(task, order);
       await writeHeartbeat(vault, order, n, clock.now(), getDumpedBytes());
       lastHeartbeatAt = clock.now().getTime();
       n += 1;

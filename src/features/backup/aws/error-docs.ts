@@ -15,9 +15,7 @@ const KIND_BY_SECTION: Readonly<Record<string, ErrorKind>> = {
  * Looks up the kind and remedy of an error from another process by its name in `docs/errors.md`. A test keeps that page
  * in line with the error classes. Errors that it does not list come from Step Functions or Lambda.
  */
-export async function readErrorKindAndRemedy(
-  name: string,
-): Promise<{ readonly kind: ErrorKind; readonly remedy?: string }> {
+export async function lookUpError(name: string): Promise<{ readonly kind: ErrorKind; readonly remedy?: string }> {
   let exit = '4';
   for (const line of (await readFile(join(PACKAGE_ROOT, 'docs', 'errors.md'), 'utf8')).split('\n')) {
     exit = /^## Exit (\d+)/.exec(line)?.[1] ?? exit;

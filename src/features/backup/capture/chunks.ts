@@ -14,12 +14,7 @@ import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import {
-  type ArtifactFormat,
-  type CapturePorts,
-  getExtensionAndStoreOptions,
-  type StorageOrder,
-} from './database-capture.ts';
+import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
 
 type StoredChunk = ChunkList['pieces'][number];
 
@@ -96,7 +91,7 @@ export async function storeChunks(
       read += known.plain.size;
       return known;
     }
-    const { name, options } = getExtensionAndStoreOptions(ports, order, { ...form, signal });
+    const { name, options } = getStoreOptions(ports, order, { ...form, signal });
     const key = getChunkKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
     let before = 0;
     const onChunkBytes = (chunkBytesSoFar: number) => {

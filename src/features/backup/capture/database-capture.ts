@@ -98,12 +98,12 @@ export function storeCaptureArtifact(
   bytes: AsyncIterable<Uint8Array>,
   form: ArtifactFormat,
 ): Promise<Artifact> {
-  const { name, options } = getExtensionAndStoreOptions(ports, order, form);
+  const { name, options } = getStoreOptions(ports, order, form);
   return storeArtifact(ports.vault, `${order.prefix}${order.component}${name}`, bytes, options);
 }
 
 /** Returns the options for storing a capture. `name` is the file extension, including those of the encodings. */
-export function getExtensionAndStoreOptions(
+export function getStoreOptions(
   { encryption }: CapturePorts,
   { network, node, slot, component }: StorageOrder,
   { name, ...form }: ArtifactFormat,

@@ -5,7 +5,7 @@ import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import { syncFolder, writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { createLeaseHolderId, isHolderDeadOrMachineRebooted, isHolderVisible } from '../../../local/holder.ts';
+import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../../../local/holder.ts';
 import { matchOwnerOfParent, writeInStateFolder } from '../../../local/state-folder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 
@@ -47,7 +47,7 @@ export const LeftClosed = defineError('LeftClosed', 'external', (node: string, a
   'Run the command of `gate.open` by hand, now. The next `backup`, `serve` or `doctor` tries too.',
 ]);
 
-const createLeftStoppedOrClosedError = ({ component, node, at }: HaltNote, why?: string): LedgerholdError =>
+const createHaltError = ({ component, node, at }: HaltNote, why?: string): LedgerholdError =>
   component === GATE ? new LeftClosed(node, at, why) : new LeftStopped(node, at, why);
 
 export interface HaltPorts {
@@ -72,7 +72,7 @@ const MAX_SILENCE_MS = 60_000;
 
 /** Whether the process that wrote a note has ended. */
 export async function isHolderGone(holder: string, file: string): Promise<boolean> {
-  if (isHolderDeadOrMachineRebooted(holder)) return true;
+  if (isLocalHolderDead(holder)) return true;
   if (isHolderVisible(holder)) return false;
   const touched = await stat(file).catch((error: unknown) => {
     if (getErrorCode(error) === 'ENOENT') return undefined;
@@ -97,12 +97,12 @@ export async function withServiceStopped<T>(
   const since = performance.now();
   const touch = () => utimes(getHaltNotePath(ports.folder, target), new Date(), new Date()).catch(() => {});
   const heartbeat = setInterval(() => void touch(), TOUCH_MS);
-  const stopAndWork = async () => {
+  const workWhileStopped = async () => {
     await service.stop({ ...ports.service, signal });
     signal.throwIfAborted();
     return { value: await work() };
   };
-  const result = await stopAndWork().catch((error: unknown) => ({ error }));
+  const result = await workWhileStopped().catch((error: unknown) => ({ error }));
   const done = target.component === GATE ? 'the restore itself is done' : 'this run stores no backup';
   await restartHaltedService(
     note,
@@ -181,7 +181,7 @@ async function restartHaltedService(
     await writeFileAtomically(file, serializeNote({ ...note, holder: null }), { shared: true })
       .then(() => matchOwnerOfParent(file))
       .catch(() => {});
-    throw createLeftStoppedOrClosedError(
+    throw createHaltError(
       note,
       [requireLedgerholdError(error).message, detail].filter((part) => part !== undefined).join('; '),
     );
@@ -229,7 +229,7 @@ async function createHaltNoteExclusively(
 ): Promise<HaltNote> {
   const createTakenError = (other: HaltNote | undefined, path: string) =>
     other?.holder === null
-      ? createLeftStoppedOrClosedError(other)
+      ? createHaltError(other)
       : new HaltedElsewhere(target.node, other?.at ?? 'an unknown time', path);
   for (const { note, file } of await readHaltNotes({ folder, otherFolders })) {
     if (note.node === target.node && note.component === target.component) throw createTakenError(note, file);

@@ -84,7 +84,7 @@ export async function snapshotWhileWritersStopped<Captured>(
       await waitForWritersToDisconnect(databases, options, signal);
       await sleep(STATISTICS_DELAY_MS, undefined, { signal });
       for (const each of databases) {
-        const seen = await readWritersAndChangedRowCount(each, options);
+        const seen = await readWriteActivity(each, options);
         const at = toInstant(clock.now());
         const snapshot = await openSnapshot(parseConnection(each.source), options);
         opened.set(each.component, { snapshot, at });
@@ -99,7 +99,7 @@ export async function snapshotWhileWritersStopped<Captured>(
       const captured = await captureServers(() =>
         assertNoWritesSinceSnapshots(async (each, { reading }) => ({
           reading,
-          ...(await readWritersAndChangedRowCount(each, options)),
+          ...(await readWriteActivity(each, options)),
         })),
       );
       await sleep(STATISTICS_DELAY_MS, undefined, { signal });
@@ -151,17 +151,14 @@ async function sampleWriteActivity(database: QuietDatabase, options: ToolOptions
   try {
     return {
       reading: await database.readPositions(snapshot.queryFacts),
-      ...(await readWritersAndChangedRowCount(database, options)),
+      ...(await readWriteActivity(database, options)),
     };
   } finally {
     await snapshot.close();
   }
 }
 
-const readWritersAndChangedRowCount = (
-  { source }: QuietDatabase,
-  options: ToolOptions,
-): Promise<Omit<WriteActivity, 'reading'>> =>
+const readWriteActivity = ({ source }: QuietDatabase, options: ToolOptions): Promise<Omit<WriteActivity, 'reading'>> =>
   withDatabaseServer(source, options, async (server) => ({
     writers: await listClientsThatMayWrite(server, source),
     rowsChanged: await server.countChangedRows(parseConnection(source).database),

@@ -15,7 +15,7 @@ import { getDeploymentIfChainRunsOnAws, runChainOnAws } from './on-aws.ts';
 import { type ChainDeps, type ChainResult, runChainBackupLocally } from './run.ts';
 import { type RunWarnings, readRunWarnings } from './run-warnings.ts';
 
-export interface ChainBackup extends ChainResult, RunWarnings {
+export interface ChainBackupOutcome extends ChainResult, RunWarnings {
   /** The files that this slot added to the history, in block order. */
   readonly files: readonly ChainRecord[];
   /** The number of files in the whole history, without orphaned ones. */
@@ -25,7 +25,11 @@ export interface ChainBackup extends ChainResult, RunWarnings {
 }
 
 /** Exports a chain's new blocks: on AWS if the chain is deployed there, otherwise on this machine. */
-export async function backUpChain(ctx: Context, node: EthereumNode, request: BackupRequest): Promise<ChainBackup> {
+export async function backUpChain(
+  ctx: Context,
+  node: EthereumNode,
+  request: BackupRequest,
+): Promise<ChainBackupOutcome> {
   const deployment = getDeploymentIfChainRunsOnAws(ctx.config, node);
   if (deployment !== undefined) return summarizeRun(ctx, await runChainOnAws(ctx, node, request, deployment), []);
   const { clock, signal } = ctx;
@@ -44,9 +48,9 @@ export async function backUpChain(ctx: Context, node: EthereumNode, request: Bac
 /** Reads the files and warnings of a sealed run from the vault, and reports these warnings. */
 async function summarizeRun(
   ctx: Context,
-  result: ChainResult & Pick<ChainBackup, 'execution'>,
+  result: ChainResult & Pick<ChainBackupOutcome, 'execution'>,
   earlierWarnings: readonly string[],
-): Promise<ChainBackup> {
+): Promise<ChainBackupOutcome> {
   const { vault, manifest } = result;
   const state = await readChainState(vault, manifest.value.node);
   const { warnings, backlog, replaced } = await readRunWarnings(vault, manifest.value);

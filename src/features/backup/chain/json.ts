@@ -3,7 +3,7 @@ import { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../../core/chain/observations.ts';
 import type { Json } from '../../shared/json.ts';
 import { runFields, toRunJson } from '../run-json.ts';
-import { type ChainBackup, toChainFileJson } from './backup.ts';
+import { type ChainBackupOutcome, toChainFileJson } from './backup.ts';
 
 export const ChainFileJson = ChainRecord.shape.file.extend({
   start: ChainRecord.shape.start,
@@ -27,7 +27,7 @@ export const ChainBackupJson = z.object({
   replaced: Replaced.extend({ at: z.string(), set: z.string() }).nullable(),
 });
 
-export function toChainBackupJson(backup: ChainBackup): Json<typeof ChainBackupJson> {
+export function toChainBackupJson(backup: ChainBackupOutcome): Json<typeof ChainBackupJson> {
   const { outcome, manifest, files, historyFiles, warnings, execution } = backup;
   return {
     outcome,

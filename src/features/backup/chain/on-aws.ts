@@ -17,10 +17,10 @@ export function getDeploymentIfChainRunsOnAws(
   { aws }: Config,
   { monitor, validators }: EthereumNode,
 ): AwsEnvironment | undefined {
-  return [monitor, ...validators].flatMap(listRpcUrlAndCredentials).every(isReadableByLambda) ? aws : undefined;
+  return [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda) ? aws : undefined;
 }
 
-const listRpcUrlAndCredentials = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
+const listRpcSettings = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
 
 const isReadableByLambda = (value: string | Secret): boolean =>
   typeof value === 'string' || value.secretsManager?.startsWith('arn:') === true;

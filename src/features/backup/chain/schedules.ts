@@ -37,7 +37,7 @@ export async function listChainSchedules(ctx: Context): Promise<ChainSchedules> 
   const { config } = ctx;
   const vault = await openVault(config.vault, ctx);
   const nodes = await Promise.all(
-    config.nodes.filter(isChainNode).map((node) => readStoredOrInitialSchedule(vault, node)),
+    config.nodes.filter(isChainNode).map((node) => readCurrentChainSchedule(vault, node)),
   );
   return { vault: vault.url, nodes };
 }
@@ -62,10 +62,10 @@ export async function setChainSchedule(ctx: Context, request: ChainScheduleReque
   await initOrAssertVaultNetwork(vault, network);
   const ports = { vault, clock: ctx.clock, network, by: `${ctx.actor}@${hostname()}` };
   await updateChainSettings(ports, node.name, getInitialChainSettings(node), { enabled, timesADay });
-  return readStoredOrInitialSchedule(vault, node);
+  return readCurrentChainSchedule(vault, node);
 }
 
-async function readStoredOrInitialSchedule(vault: Vault, node: EthereumNode): Promise<ChainSchedule> {
+async function readCurrentChainSchedule(vault: Vault, node: EthereumNode): Promise<ChainSchedule> {
   const stored = (await readNewestStoredSettings(vault, node.name))?.value;
   const { enabled, timesADay } = stored ?? getInitialChainSettings(node);
   return {

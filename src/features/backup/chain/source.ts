@@ -21,11 +21,8 @@ export async function openConfiguredChain(
 }
 
 /** Opens a separate client for the chain's monitor and for each validator. */
-export const openMonitorAndValidatorClients = async (
-  ctx: LoadedConfig,
-  node: EthereumNode,
-  warn: (line: string) => void,
-) => openChainNodes(await resolveChainRpcAddresses(ctx, node), warn);
+export const openChainClients = async (ctx: LoadedConfig, node: EthereumNode, warn: (line: string) => void) =>
+  openChainNodes(await resolveChainRpcAddresses(ctx, node), warn);
 
 async function resolveChainRpcAddresses(ctx: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
   const monitor = await resolveRpcAddressSecrets(ctx, 'the monitor', node.monitor);

@@ -6,13 +6,13 @@ import { evaluateInvariants, OrderViolated, type Reading } from '../../../core/s
 import { parseUserTime } from '../../../core/time/parse-time.ts';
 import { detectDumpFormat } from '../../../io/postgres/dumps/dump-file.ts';
 import {
-  readAndVerifyDumpFile,
   storeDumpFileAsCapture,
   type VerifiedDumpFile,
+  verifyGivenDump,
 } from '../../../io/postgres/imports/given-dump.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { DUMP_ORDER_REMEDY } from '../../verify/check-dumps.ts';
@@ -51,7 +51,7 @@ export async function loadDumpFiles(
   if (fallbackTime !== undefined && fallbackTime > ctx.clock.now()) {
     throw new UsageError(`--dumped-at ${dumpedAt} is in the future`, 'Give the time at which the first dump began.');
   }
-  const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
+  const prepared = await prepareSetNode(ctx, node);
   const { protocol, components } = prepared;
   const options = { queries: protocol.positions.queries, environment: ctx.childEnv, signal: ctx.signal };
   const registered = getSetLedger(node.protocol).getIdentity?.(prepared.node);
@@ -61,8 +61,8 @@ export async function loadDumpFiles(
   for (const { component, role } of components) {
     const file = files.get(component);
     if (file === undefined) continue;
-    ctx.report({ type: 'progress', message: `reading ${file}` });
-    const dump = await readAndVerifyDumpFile(ctx.resolvePath(file), options);
+    ctx.report({ type: 'detail', message: `reading ${file}` });
+    const dump = await verifyGivenDump(ctx.resolvePath(file), options);
     const position = await createValidatingPositionReader(
       protocol,
       { component, role },

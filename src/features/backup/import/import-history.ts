@@ -20,7 +20,7 @@ import { sealNextChainManifest } from '../../../vault/chain/seal-history.ts';
 import { type Document, putDocumentIfAbsent } from '../../../vault/documents.ts';
 import { initOrAssertVaultNetwork } from '../../../vault/format.ts';
 import { getAgreementKey } from '../../../vault/layout.ts';
-import { assertAndRenewLease, claimSlotLease, endLeaseIfHeld } from '../../../vault/leases.ts';
+import { claimSlotLease, confirmLease, endLeaseIfHeld } from '../../../vault/leases.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -127,7 +127,7 @@ async function storeImportedHistory(
     const records: Document<ChainRecord>[] = [];
     const target = { run, node, evidence, sealCheck: source.sealCheck, vault };
     for (const entry of entries) {
-      await assertAndRenewLease(ports, attempt);
+      await confirmLease(ports, attempt);
       records.push(await importBlockFile(ctx, entry, ctx.resolvePath(folder), target));
     }
     const manifest = await sealNextChainManifest(run, agreement, records, { ...ports, signer: await openSigner(ctx) });

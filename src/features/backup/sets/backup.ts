@@ -8,7 +8,7 @@ import { getSetLedger } from '../../../protocols/registry.ts';
 import { readOpenRollbacks } from '../../../vault/rollbacks.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import type { CaptureEvent } from '../capture/captures.ts';
 import type { Dumper } from '../capture/database-capture.ts';
 import { findErrorIfNodeHalted } from '../halted-nodes.ts';
@@ -80,7 +80,7 @@ export async function backUpSetNodeLocally(
 ): Promise<SetBackup> {
   const warn = createWarningReporter(ctx);
   const { node, omitted } = await omitUncapturable(ctx, configured);
-  const prepared = await prepareNodeDatabasesAndOrder(ctx, node);
+  const prepared = await prepareSetNode(ctx, node);
   assertLocalCaptureSupported(prepared, options.dumper !== undefined);
   const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted];
   for (const warning of configWarnings) warn(warning);

@@ -1,6 +1,6 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { getIntervalSeconds as getChainSeconds } from '../../../core/chain/settings.ts';
+import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -32,7 +32,7 @@ async function readSchedules(reader: VaultReader): Promise<ViewData<'overview'>[
     if (!isChainNode(node)) return [[node.name, node.enabled ? getIntervalSeconds(node) : null] as const];
     // The checks say why a chain's settings cannot be read.
     const settings = await readSchedule(reader, node.name).catch(() => null);
-    return settings === null ? [] : [[node.name, settings.enabled ? getChainSeconds(settings) : null] as const];
+    return settings === null ? [] : [[node.name, settings.enabled ? getChainIntervalSeconds(settings) : null] as const];
   });
   return Object.fromEntries(entries.flat());
 }

@@ -16,7 +16,7 @@ export const createReferencedSecretsExistCheck = (
     const { secret } = await openSecretLookup(config.aws?.region);
     const findings: CheckFinding[] = [];
     for (const [id, path] of named) {
-      const misplaced = checkSecretRegionAndAccount(config, id, path);
+      const misplaced = checkSecretLocation(config, id, path);
       findings.push(
         ...(misplaced ?? (await catchAccessDeniedAsWarning(async () => checkSecretExists(id, path, await secret(id))))),
       );
@@ -39,11 +39,7 @@ function mapSecretIdsToConfigPaths({ nodes }: Config): ReadonlyMap<string, strin
  * Reports a secret in another Region or account: the steps call Secrets Manager in their own Region, and the AWS managed
  * key decrypts only for its own account.
  */
-function checkSecretRegionAndAccount(
-  { aws }: Config,
-  secretId: string,
-  configPath: string,
-): CheckFinding[] | undefined {
+function checkSecretLocation({ aws }: Config, secretId: string, configPath: string): CheckFinding[] | undefined {
   const [, , , region, account] = secretId.startsWith('arn:') ? secretId.split(':') : [];
   if (aws === undefined || region === undefined || account === undefined) return undefined;
   if (region === aws.region && account === aws.account) return undefined;

@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { syncFolderSync, UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { getSnapshotPath, type LogFiles, listFilesBeforeNewestSnapshot } from './files.ts';
-import { unlinkAndTruncateGradually } from './in-steps.ts';
+import { removeGradually } from './in-steps.ts';
 import { rebuildDatabase } from './rebuild.ts';
 
 export interface Compaction {
@@ -18,6 +18,6 @@ export async function compactLogsIntoSnapshot({ folder, files, next }: Compactio
   const version = rebuildDatabase({ folder, files, to: unfinished, toCommitted: true });
   renameSync(unfinished, getSnapshotPath(folder, { number: next, version }));
   syncFolderSync(folder);
-  for (const file of listFilesBeforeNewestSnapshot(folder)) await unlinkAndTruncateGradually(file);
+  for (const file of listFilesBeforeNewestSnapshot(folder)) await removeGradually(file);
   return version;
 }

@@ -22,7 +22,7 @@ export const getLogPath = (folder: string, logNumber: number): string => join(fo
 export const getSnapshotPath = (folder: string, { number, version }: LogSnapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 
-export function listNewestSnapshotAndLogs(folder: string): LogFiles {
+export function listLogFiles(folder: string): LogFiles {
   const files = listNumberedFiles(folder);
   const [snapshot] = files
     .flatMap(({ number, version }) => (version === undefined ? [] : { number, version }))
@@ -33,7 +33,7 @@ export function listNewestSnapshotAndLogs(folder: string): LogFiles {
 
 /** Lists the files that the newest snapshot has superseded. */
 export function listFilesBeforeNewestSnapshot(folder: string): string[] {
-  const { snapshot } = listNewestSnapshotAndLogs(folder);
+  const { snapshot } = listLogFiles(folder);
   return listNumberedFiles(folder)
     .filter(({ number }) => number < (snapshot?.number ?? 0))
     .map(({ name }) => join(folder, name));

@@ -58,7 +58,7 @@ export function* withPeriodicSync<Chunk extends { readonly bytes: Uint8Array }>(
 }
 
 /** Unlinks the file, then truncates it gradually. A reader with an open handle must check that it is still linked. */
-export async function unlinkAndTruncateGradually(file: string): Promise<void> {
+export async function removeGradually(file: string): Promise<void> {
   await using handle = await open(file, 'r+');
   await rm(file);
   for (let { size } = await handle.stat(); size > TRUNCATE_STEP.bytes; await sleep(TRUNCATE_STEP.pause)) {

@@ -10,7 +10,7 @@ import type { Compaction } from './compact.ts';
 import { classifyWrite } from './decide.ts';
 import { assertLogTrusted } from './distrust.ts';
 import { LogDamaged } from './errors.ts';
-import { getLogPath, listFilesBeforeNewestSnapshot, listNewestSnapshotAndLogs } from './files.ts';
+import { getLogPath, listFilesBeforeNewestSnapshot, listLogFiles } from './files.ts';
 import type { WriteJournal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecordsUntilIncomplete } from './read.ts';
@@ -52,7 +52,7 @@ export class WriteLog {
     syncFolderSync(dirname(folder));
     assertLogTrusted(folder);
     for (const file of listFilesBeforeNewestSnapshot(folder)) rmSync(file);
-    const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
+    const { snapshot, logs } = listLogFiles(folder);
     const state = new LogState(snapshot?.version);
     const acknowledged = readAcknowledgedPosition(folder);
     const first = snapshot?.number ?? 1;
@@ -110,7 +110,7 @@ export class WriteLog {
    */
   async rotate(): Promise<Compaction> {
     const { folder } = this;
-    const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
+    const { snapshot, logs } = listLogFiles(folder);
     const next = this.#file.number + 1;
     // Excludes the next log's file from compaction: an earlier, failed rotation may have created it already.
     const files = { snapshot, logs: logs.filter((number) => number < next) };

@@ -105,7 +105,7 @@ const isDiskError = (error: unknown): boolean =>
   [10, 13].includes(Number((error as { readonly errcode?: number }).errcode) & 0xff);
 
 /** Checks a database of lightningd, and returns its version. Throws `LogDamaged`. */
-export function checkIntegrityAndReadVersion(file: string): number {
+export function readVerifiedVersion(file: string): number {
   const database = new DatabaseSync(file, { readOnly: true });
   try {
     return queryCheckedVersion(database, file);

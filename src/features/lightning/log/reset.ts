@@ -4,7 +4,7 @@ import { WriteRefused } from '../errors.ts';
 import { readAcknowledgedPosition } from './acknowledged.ts';
 import { getVersionDelta } from './decide.ts';
 import { clearDistrustMark } from './distrust.ts';
-import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from './files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles } from './files.ts';
 
 /**
  * Starts a new log from a database, even if the old log is damaged or misses writes. The log must be closed, and the
@@ -17,7 +17,7 @@ export function startNewLogFromDatabase(folder: string, database: string, versio
       `this database has version ${version}, but the replica has acknowledged version ${acknowledged.version}`,
       'Do not start it before `ledgerhold lightning check` has brought it up to date. If the replica cannot provide that version, replace the replica, and close no channel before its peer has answered.',
     );
-  const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
+  const { snapshot, logs } = listLogFiles(folder);
   const number = Math.max(snapshot?.number ?? 0, acknowledged.number, ...logs) + 1;
   closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
   syncFolderSync(folder);

@@ -11,7 +11,7 @@ export type LogTask =
   | { readonly do: 'check'; readonly file: string };
 
 /** A task that returns the name of a table that differs between two databases, or undefined if none does. */
-export interface Comparison {
+export interface DatabaseComparison {
   readonly do: 'compare';
   readonly file: string;
   readonly other: string;
@@ -23,13 +23,13 @@ export interface Comparison {
  */
 export const WORKER = new URL(import.meta.url);
 
-async function runLogMaintenanceTask(task: LogTask | Comparison): Promise<number | string | undefined> {
+async function runLogMaintenanceTask(task: LogTask | DatabaseComparison): Promise<number | string | undefined> {
   if (task.do === 'compare') return (await import('./compare.ts')).findDifferentTable(task.file, task.other);
-  const [{ checkIntegrityAndReadVersion, rebuildDatabase }, { compactLogsIntoSnapshot }] = await Promise.all([
+  const [{ readVerifiedVersion, rebuildDatabase }, { compactLogsIntoSnapshot }] = await Promise.all([
     import('./rebuild.ts'),
     import('./compact.ts'),
   ]);
-  if (task.do === 'check') return checkIntegrityAndReadVersion(task.file);
+  if (task.do === 'check') return readVerifiedVersion(task.file);
   return task.do === 'compact' ? compactLogsIntoSnapshot(task) : rebuildDatabase(task);
 }
 
@@ -39,7 +39,7 @@ if (port !== null) {
   process.removeAllListeners('warning');
   // On Linux this lowers only this thread's priority, so the thread that answers nodes gets the CPU first.
   setPriority(constants.priority.PRIORITY_LOW);
-  port.on('message', (task: LogTask | Comparison) => {
+  port.on('message', (task: LogTask | DatabaseComparison) => {
     const reply = (message: WorkerMessage<number | string | undefined>) => port.postMessage(message);
     runLogMaintenanceTask(task).then(
       (result) => reply({ result }),

@@ -17,9 +17,9 @@ export async function main([role, state]: readonly string[]): Promise<number> {
     ignoreTerminationSignals();
     const [
       { serveDbWriteRequests },
-      { connectReplicaAndDrainSpool, readSpoolConfig },
+      { openConfiguredReplica, readSpoolConfig },
       { Spooling },
-      { tryReadVersionAndNodeId },
+      { tryReadDatabaseVars },
     ] = await Promise.all([
       import('./worker.ts'),
       import('./open-replica.ts'),
@@ -28,8 +28,8 @@ export async function main([role, state]: readonly string[]): Promise<number> {
     ]);
     const folder = process.cwd();
     const spooling = new Spooling(() => readSpoolConfig(folder), state === WRITE_ACCEPTED_ARG);
-    const connectToReplica = (report: NodeReport) => connectReplicaAndDrainSpool(folder, spooling, report);
-    const readNodeId = () => tryReadVersionAndNodeId('lightningd.sqlite3')?.nodeId;
+    const connectToReplica = (report: NodeReport) => openConfiguredReplica(folder, spooling, report);
+    const readNodeId = () => tryReadDatabaseVars('lightningd.sqlite3')?.nodeId;
     await serveDbWriteRequests({
       input: process.stdin,
       output: process.stdout,

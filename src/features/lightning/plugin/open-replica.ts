@@ -10,7 +10,7 @@ import type { SpoolConfig, Spooling, SpoolReplica } from './spooling.ts';
  * Connects to the replica named in this folder's settings, and sends it the spooled writes. The settings are read at
  * each call, so that they can be changed while the node runs.
  */
-export async function connectReplicaAndDrainSpool(
+export async function openConfiguredReplica(
   folder: string,
   spooling: Spooling,
   report: NodeReport,

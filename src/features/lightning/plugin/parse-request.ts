@@ -19,7 +19,7 @@ export const parseRequestWithoutStatements = (request: Buffer): RpcMessage =>
   parseInSlices(request, () => {}) ?? parseMessage(request);
 
 /** Like `parseMessage`, but a large request's `writes` are a buffer of packed statements, for `freeGrownBytes`. */
-export function parseRequestAndPackStatements(request: Buffer): RpcMessage {
+export function parsePackedRequest(request: Buffer): RpcMessage {
   let packed: GrowingBuffer | undefined;
   /** Where the length of the last statement is. */
   let last = 0;

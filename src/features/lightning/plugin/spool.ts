@@ -20,7 +20,7 @@ import { TargetAway, WriteRefused } from '../errors.ts';
 import { AcknowledgedMark, readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { classifyWrite } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { getLogPath, listNewestSnapshotAndLogs } from '../log/files.ts';
+import { getLogPath, listLogFiles } from '../log/files.ts';
 import { readRecordsUntilIncomplete } from '../log/read.ts';
 import {
   decodeRecord,
@@ -88,7 +88,7 @@ interface SpoolScan extends SpoolInfo {
 /** Read-only, so safe while the plugin uses the spool. Undefined if there is no spool. Throws `TargetAway`. */
 export function readSpoolSummary(folder: string): SpoolInfo | undefined {
   try {
-    if (!existsSync(folder) || listNewestSnapshotAndLogs(folder).logs.length === 0) return undefined;
+    if (!existsSync(folder) || listLogFiles(folder).logs.length === 0) return undefined;
     return scanSpoolLog(folder);
   } catch (error) {
     throw createSpoolError(folder, error);
@@ -99,7 +99,7 @@ export function readSpoolSummary(folder: string): SpoolInfo | undefined {
 export function readSpoolSize(folder: string): number {
   if (!existsSync(folder)) return 0;
   // The plugin may remove a log file meanwhile.
-  const sizes = listNewestSnapshotAndLogs(folder).logs.map(
+  const sizes = listLogFiles(folder).logs.map(
     (each) => statSync(getLogPath(folder, each), { throwIfNoEntry: false })?.size,
   );
   return sizes.reduce((sum: number, size = 0) => sum + size, 0);
@@ -107,7 +107,7 @@ export function readSpoolSize(folder: string): number {
 
 /** Yields the records of a spool in order. The spool must not be in use. */
 export function* readSpooledRecords(folder: string): Generator<LogRecord> {
-  const fd = openSync(getLogPath(folder, listNewestSnapshotAndLogs(folder).logs.at(-1) ?? 1), 'r');
+  const fd = openSync(getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1), 'r');
   try {
     yield* readRecordsUntilIncomplete(fd);
   } finally {
@@ -146,7 +146,7 @@ export class Spool {
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
       for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolderSync(each);
-      if (readAcknowledgedPosition(folder).number === 0 && listNewestSnapshotAndLogs(folder).logs.length === 0)
+      if (readAcknowledgedPosition(folder).number === 0 && listLogFiles(folder).logs.length === 0)
         createEmptyLogFile(folder, 1);
       if (readSpoolId(folder) === undefined) writeFileAtomicallySync(join(folder, ID_FILE), randomUUID());
       const found = scanSpoolLog(folder);
@@ -265,7 +265,7 @@ export class Spool {
 /** Throws `LogDamaged` if an acknowledged change is missing. */
 function scanSpoolLog(folder: string): SpoolScan {
   const acknowledged = readAcknowledgedPosition(folder);
-  const number = Math.max(acknowledged.number, ...listNewestSnapshotAndLogs(folder).logs);
+  const number = Math.max(acknowledged.number, ...listLogFiles(folder).logs);
   const file = getLogPath(folder, number);
   const fd = openSync(file, 'r');
   try {
@@ -304,8 +304,7 @@ function createEmptyLogFile(folder: string, logNumber: number): void {
 
 /** Removes the spool's older log files, whose changes have all been sent to the replica. */
 function removeEarlierLogs(folder: string, currentLogNumber: number): void {
-  for (const each of listNewestSnapshotAndLogs(folder).logs)
-    if (each < currentLogNumber) rmSync(getLogPath(folder, each));
+  for (const each of listLogFiles(folder).logs) if (each < currentLogNumber) rmSync(getLogPath(folder, each));
 }
 
 const createSpoolError = (folder: string, cause: unknown): TargetAway =>

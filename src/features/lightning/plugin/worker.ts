@@ -4,7 +4,7 @@ import { WriteRefused } from '../errors.ts';
 import type { AnyWrite } from '../ports.ts';
 import { freeGrownBytes } from './growing-buffer.ts';
 import { createMessageSplitter, serializeLogMessage, serializeMessage } from './messages.ts';
-import { parseRequestAndPackStatements } from './parse-request.ts';
+import { parsePackedRequest } from './parse-request.ts';
 import { REPORT_STOP } from './supervisor.ts';
 import { formatErrorLine, WriteForwarder, type WriteForwarderPorts } from './write-forwarder.ts';
 
@@ -22,7 +22,7 @@ export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOp
   });
 
   const handleRequest = async (request: Buffer): Promise<void> => {
-    const { id, method, params } = parseRequestAndPackStatements(request);
+    const { id, method, params } = parsePackedRequest(request);
     freeGrownBytes(request);
     if (method === REPORT_STOP) {
       // Not awaited: the next write must not wait for the stop report.

@@ -10,11 +10,11 @@ import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { runInWorkerThreads } from '../../../io/worker-pool.ts';
 import { TargetAway } from '../errors.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listNewestSnapshotAndLogs } from '../log/files.ts';
-import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
+import { listLogFiles } from '../log/files.ts';
+import { removeGradually } from '../log/in-steps.ts';
 import type { WriteLog } from '../log/log.ts';
-import type { Comparison, LogTask } from '../log/worker.ts';
-import type { NewestState, VaultCheck } from '../ports.ts';
+import type { DatabaseComparison, LogTask } from '../log/worker.ts';
+import type { LightningVaultCheck, NewestState } from '../ports.ts';
 import { readLastVaultCheckResult } from '../vault/report.ts';
 import { RebuildFailed } from './errors.ts';
 
@@ -68,7 +68,7 @@ export class LogMaintenance {
   }
 
   /** The result of the last check of the vault's entries. Undefined if nothing is shipped. */
-  get vault(): VaultCheck | undefined {
+  get vault(): LightningVaultCheck | undefined {
     return readLastVaultCheckResult(this.#folder);
   }
 
@@ -91,7 +91,7 @@ export class LogMaintenance {
     await this.#runAndRecordFailure(async () => {
       if (this.#log().newest === undefined) return;
       const { file } = await this.#rebuildIntoTemporaryFile('verified');
-      await unlinkAndTruncateGradually(file);
+      await removeGradually(file);
       writeFileSync(this.#verifiedFile, '');
     });
   }
@@ -119,13 +119,13 @@ export class LogMaintenance {
   async findDifferentTable(otherDatabaseFile: string): Promise<string | undefined> {
     const { file } = await this.#rebuildIntoTemporaryFile('compared');
     try {
-      return await this.#runQueuedTaskInWorker<Comparison, string | undefined>(() => ({
+      return await this.#runQueuedTaskInWorker<DatabaseComparison, string | undefined>(() => ({
         do: 'compare',
         file,
         other: otherDatabaseFile,
       }));
     } finally {
-      await unlinkAndTruncateGradually(file);
+      await removeGradually(file);
     }
   }
 
@@ -144,7 +144,7 @@ export class LogMaintenance {
     const file = join(this.#folder, name + UNFINISHED_SUFFIX);
     const version = await this.#runQueuedTaskInWorker(async () => {
       await this.#log().flush();
-      return { do: 'rebuild', folder, files: listNewestSnapshotAndLogs(folder), to: file };
+      return { do: 'rebuild', folder, files: listLogFiles(folder), to: file };
     });
     return { file, version };
   }
@@ -160,7 +160,7 @@ export class LogMaintenance {
     }
   }
 
-  #runQueuedTaskInWorker<Task extends LogTask | Comparison = LogTask, Result = number>(
+  #runQueuedTaskInWorker<Task extends LogTask | DatabaseComparison = LogTask, Result = number>(
     prepare: () => Task | Promise<Task>,
   ): Promise<Result> {
     const work = this.#enqueue(async () => {

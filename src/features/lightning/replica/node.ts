@@ -3,11 +3,11 @@ import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
-import { findInsertedNodeId, tryReadVersionAndNodeId } from '../database-vars.ts';
+import { findInsertedNodeId, tryReadDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs, removeUnfinishedFiles } from '../log/files.ts';
-import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
+import { getLogPath, getSnapshotPath, listLogFiles, removeUnfinishedFiles } from '../log/files.ts';
+import { removeGradually } from '../log/in-steps.ts';
 import type { WriteJournal } from '../log/journal.ts';
 import { WriteLog } from '../log/log.ts';
 import type { LogRecord } from '../log/record.ts';
@@ -181,7 +181,7 @@ export class ReplicatedNode {
   async resetLogFromUploadedDatabase(): Promise<number> {
     try {
       const version = await this.checkUploadIntegrity();
-      assertSameNode(this.name, this.#owner, tryReadVersionAndNodeId(this.uploadPath)?.nodeId);
+      assertSameNode(this.name, this.#owner, tryReadDatabaseVars(this.uploadPath)?.nodeId);
       this.#assertNotOlderThanReachedVersion(version);
       await this.#assertUploadMatchesLog(version);
       await this.#resetLog(version);
@@ -192,7 +192,7 @@ export class ReplicatedNode {
       return version;
     } finally {
       // Always remove the upload: it is as large as the node's database.
-      if (existsSync(this.uploadPath)) await unlinkAndTruncateGradually(this.uploadPath);
+      if (existsSync(this.uploadPath)) await removeGradually(this.uploadPath);
     }
   }
 
@@ -209,7 +209,7 @@ export class ReplicatedNode {
   }
 
   status(isPluginConnected: boolean): ReplicaStatus {
-    const { snapshot, logs } = listNewestSnapshotAndLogs(this.#folder);
+    const { snapshot, logs } = listLogFiles(this.#folder);
     // A compaction may remove a file meanwhile.
     const statFile = (file: string) => statSync(file, { throwIfNoEntry: false });
     const snapshotAt = snapshot === undefined ? undefined : statFile(getSnapshotPath(this.#folder, snapshot));

@@ -1,7 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
-import { findInsertedNodeId, tryReadVersionAndNodeId } from '../database-vars.ts';
+import { findInsertedNodeId, tryReadDatabaseVars } from '../database-vars.ts';
 import { WriteRefused } from '../errors.ts';
-import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
 import { readRecordsUntilIncomplete } from '../log/read.ts';
 import { RECORD_HEADER_BYTES } from '../log/record.ts';
 
@@ -10,9 +10,8 @@ const MAX_RECORDS_TO_SEARCH = 1000;
 
 /** Reads the id of the node whose database is stored in this folder. Undefined if the database has no id yet. */
 export function readStoredNodeId(folder: string): string | undefined {
-  const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
-  const stored =
-    snapshot === undefined ? undefined : tryReadVersionAndNodeId(getSnapshotPath(folder, snapshot))?.nodeId;
+  const { snapshot, logs } = listLogFiles(folder);
+  const stored = snapshot === undefined ? undefined : tryReadDatabaseVars(getSnapshotPath(folder, snapshot))?.nodeId;
   const [first] = logs;
   if (stored !== undefined || first === undefined) return stored;
   const fd = openSync(getLogPath(folder, first), 'r');

@@ -78,7 +78,7 @@ export async function restoreNewestDatabase({
     if (decision.kind !== 'newest') return decision;
     const lease = await replica.takeOver();
     await saveLease(lease);
-    if (spool.hasChanges) await sendSpoolAndCloseReplica(spool.folder, await connect(lease));
+    if (spool.hasChanges) await sendSpooledChanges(spool.folder, await connect(lease));
     // The old node may have written until the lease was taken.
     const newest = (await replica.newest()) ?? decision.version;
     const minVersion = getVersionDelta(newest, decision.version) > 0 ? decision.version : newest;
@@ -150,7 +150,7 @@ async function readSpoolVersionReport(
 }
 
 /** Sends the replica the changes that only the spool has, without changing the spool. Closes the connection. */
-async function sendSpoolAndCloseReplica(
+async function sendSpooledChanges(
   folder: string,
   replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>,
 ): Promise<void> {

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
-import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { tryReadDatabaseVars } from '../database-vars.ts';
 import { tryReadProc } from '../plugin/last-plugin.ts';
 import { DatabaseUnusable } from '../restore/locked-database.ts';
 import type { DatabaseState } from './decide.ts';
@@ -36,7 +36,7 @@ export async function copyWithJournal(file: string, copy: string): Promise<void>
  * Copies a database with its journal, and rolls the copy back. The original stays as it is: without the journal, it may
  * be the only copy of the last commit.
  */
-export async function copyAndRollBack(file: string, copy: string): Promise<void> {
+export async function copyCommittedState(file: string, copy: string): Promise<void> {
   await copyWithJournal(file, copy);
   using database = new DatabaseSync(copy);
   try {
@@ -53,7 +53,7 @@ export async function copyAndRollBack(file: string, copy: string): Promise<void>
 export function inspectDatabase(file: string, isThorough: boolean): DatabaseState {
   if (!existsSync(file)) return { kind: 'missing' };
   if (statSync(file).size === 0) return { kind: 'empty' };
-  const version = tryReadVersionAndNodeId(file)?.version;
+  const version = tryReadDatabaseVars(file)?.version;
   try {
     using database = new DatabaseSync(file, { readOnly: true });
     const pragma = isThorough ? 'integrity_check' : 'quick_check';

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import type { Replica } from '../connect.ts';
-import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { tryReadDatabaseVars } from '../database-vars.ts';
 import { describeFirstDifferingRow } from '../different-row.ts';
 import { TargetAway } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
@@ -25,7 +25,7 @@ import type { LocalNode } from '../use-cases/local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from '../use-cases/restore-steps.ts';
 import { type DatabaseState, decideStart } from './decide.ts';
 import {
-  copyAndRollBack,
+  copyCommittedState,
   findProcessUsing,
   formatFileTime,
   hasHotJournal,
@@ -91,7 +91,7 @@ export async function prepareDatabase(
   if (await isNodeRunning(node.folder)) {
     if (request.rows) throw new NodeRuns(node.folder);
     // Reads only the version: a long read would lock lightningd out.
-    const version = tryReadVersionAndNodeId(file)?.version;
+    const version = tryReadDatabaseVars(file)?.version;
     if (version === undefined) return { open: [NODE_RUNS] };
     const state = { kind: 'sound', version } as const;
     return compareWithReplica(ctx, node, { file, readable: file, state, download: undefined }, request);
@@ -102,7 +102,7 @@ export async function prepareDatabase(
     await rm(work, { recursive: true, force: true });
     if (existsSync(file)) await mkdir(work, { mode: 0o700 });
     const readable = hasHotJournal(file) ? join(work, 'rolled-back') : file;
-    if (readable !== file) await copyAndRollBack(file, readable);
+    if (readable !== file) await copyCommittedState(file, readable);
     const database = { file, readable, state: inspectDatabase(readable, request.rows), download: join(work, 'newest') };
     return await compareWithReplica(ctx, node, database, request);
   } finally {
@@ -123,7 +123,7 @@ async function compareWithReplica(
   const replica = await connectUntilDeadline(ctx, node, waitMs);
   if (replica instanceof TargetAway) return judgeWithoutReplica(database, replica);
   try {
-    const ownId = tryReadVersionAndNodeId(readable)?.nodeId;
+    const ownId = tryReadDatabaseVars(readable)?.nodeId;
     await replica.report({ nodeId: ownId });
     const status = await replica.status();
     const { lease } = node.settings;

@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { tryReadDatabaseVars } from '../database-vars.ts';
 import { getDatabasePath, type LightningdConfig } from '../plugin/lightningd-config.ts';
 import { readSettingsIfPresent } from '../plugin/settings.ts';
 import { findSpoolDiskProblem } from '../plugin/spool.ts';
 import { NodeRuns } from '../restore/locked-database.ts';
 import { listConfigProblems } from '../start/config-problems.ts';
 import { type Preparation, prepareDatabase, type Repair, type StartupFindings } from '../start/prepare-database.ts';
-import { loadLightningdConfig, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { loadConfiguredNode, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 import { compareHsmSecretWithNodeId, formatSecretRecoveryInstruction } from './secret.ts';
 
 export interface StartCheckRequest extends NodeRequest {
@@ -40,13 +40,13 @@ export async function checkBeforeStart(
   // Without the plugin, or with another secret, the database may hold what the replica has never seen.
   const mayRepair = (nodeId: string | undefined) =>
     configProblems.length === 0 && checkHsmSecretMatchesNode(config, nodeId).problems.length === 0;
-  const database = await loadLocalNodeAndSettings(ctx, args)
+  const database = await loadConfiguredNode(ctx, args)
     .then((node) => prepareDatabase(ctx, node, { rows, waitMs: wait * 1000, mayRepair }))
     .catch((error: unknown) => {
       if (error instanceof NodeRuns || ctx.signal.aborted) throw error;
       return toProblem(error);
     });
-  const nodeId = database.nodeId ?? tryReadVersionAndNodeId(getDatabasePath(config))?.nodeId;
+  const nodeId = database.nodeId ?? tryReadDatabaseVars(getDatabasePath(config))?.nodeId;
   const secret = checkHsmSecretMatchesNode(config, nodeId);
   const spoolProblems = hasSpool ? listSpoolDiskProblems(config) : [];
   const problems = [...configProblems, ...(database.problems ?? []), ...spoolProblems, ...secret.problems];

@@ -42,7 +42,7 @@ export function loadLightningdConfig(ctx: BaseContext, args: readonly string[]):
 }
 
 /** Reads lightningd's config and the plugin's settings. Rejects with `SettingsUnusable`. */
-export async function loadLocalNodeAndSettings(ctx: BaseContext, args: readonly string[]): Promise<LocalNode> {
+export async function loadConfiguredNode(ctx: BaseContext, args: readonly string[]): Promise<LocalNode> {
   const config = await loadLightningdConfig(ctx, args);
   const { folder, options } = config;
   const settings = await readSettings(folder);

@@ -3,14 +3,14 @@ import { dirname, join } from 'node:path';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../../shared/vaults.ts';
-import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { tryReadDatabaseVars } from '../database-vars.ts';
 import { TargetAway } from '../errors.ts';
 import { writeSettings } from '../plugin/settings.ts';
 import { readSpoolReplicaPin, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import type { RestoreSourceName } from '../restore/decide.ts';
 import { type Restored, type RestoreSource, restoreNewestDatabase } from '../restore/restore.ts';
 import { readNewestEntry } from '../vault/log.ts';
-import { type LocalNode, loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { type LocalNode, loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { listChannelClosingInstructions, listStepsAfterRestore, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
 import { compareHsmSecretWithNodeId } from './secret.ts';
 
@@ -43,7 +43,7 @@ export type DatabaseRestore =
 /** Restores the node's newest database, or nothing: an older one would lose the funds of its channels. */
 export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestoreRequest): Promise<DatabaseRestore> {
   const { args, vault, lost = [] } = request;
-  const local = await loadLocalNodeAndSettings(ctx, args);
+  const local = await loadConfiguredNode(ctx, args);
   const { folder, settings, database: to } = local;
   const spools = resolveSpoolsFolder(ctx, request.spool, settings.node);
   if (!lost.includes('replica')) assertSpoolMatchesReplicaPin(spools ?? join(dirname(to), SPOOLS_FOLDER), local);
@@ -94,7 +94,7 @@ async function openVaultSource(ctx: BaseContext, url: string, { settings }: Loca
 
 function toRestoredDatabase(local: LocalNode, restored: Restored, lightningdArgs: readonly string[]): RestoredState {
   const { version, size, sha256, lease, isStopped } = restored;
-  const nodeId = tryReadVersionAndNodeId(local.database)?.nodeId;
+  const nodeId = tryReadDatabaseVars(local.database)?.nodeId;
   return {
     status: 'RESTORED',
     node: local.settings.node,

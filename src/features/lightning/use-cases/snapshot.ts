@@ -1,9 +1,9 @@
 import type { BaseContext } from '../../shared/context.ts';
-import { tryReadVersionAndNodeId } from '../database-vars.ts';
+import { tryReadDatabaseVars } from '../database-vars.ts';
 import { isNodeRunning } from '../node-running.ts';
 import { withLockedDatabase } from '../restore/locked-database.ts';
 import { copyWithJournal, formatFileTime, hasHotJournal } from '../start/local-database.ts';
-import { loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from './restore-steps.ts';
 
 export interface UploadedSnapshot {
@@ -15,7 +15,7 @@ export interface UploadedSnapshot {
 
 /** Sends the complete database of the stopped node to its replica. Rejects with `NodeRuns` if lightningd is running. */
 export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: NodeRequest): Promise<UploadedSnapshot> {
-  const { folder, settings, database: file, connect } = await loadLocalNodeAndSettings(ctx, args);
+  const { folder, settings, database: file, connect } = await loadConfiguredNode(ctx, args);
   if (hasHotJournal(file) && !(await isNodeRunning(folder))) {
     const kept = `${file}.old-${formatFileTime(ctx.clock.now())}`;
     await copyWithJournal(file, kept);
@@ -26,7 +26,7 @@ export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: Node
     const replica = await connect(settings.lease);
     try {
       // Report first, so that the replica knows of this version even if the upload fails.
-      await replica.report(tryReadVersionAndNodeId(file) ?? {});
+      await replica.report(tryReadDatabaseVars(file) ?? {});
       return await replica.upload(file);
     } finally {
       await replica.close();

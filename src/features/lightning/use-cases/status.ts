@@ -1,7 +1,7 @@
 import type { BaseContext } from '../../shared/context.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import { findMissingSpoolFault, findStatusFault, type ReplicaFault } from './faults.ts';
-import { loadLocalNodeAndSettings, type NodeRequest } from './local-node.ts';
+import { loadConfiguredNode, type NodeRequest } from './local-node.ts';
 
 export type ReplicaHealth = { readonly replica: ReplicaStatus } & (
   | { readonly status: 'IN_STEP' | 'NODE_AWAY' | 'NOTHING_YET' }
@@ -10,7 +10,7 @@ export type ReplicaHealth = { readonly replica: ReplicaStatus } & (
 
 /** Queries the replica of this machine's node. Rejects with `TargetAway` if the replica does not answer. */
 export async function queryReplicaHealth(ctx: BaseContext, { args }: NodeRequest): Promise<ReplicaHealth> {
-  const { connect, folder } = await loadLocalNodeAndSettings(ctx, args);
+  const { connect, folder } = await loadConfiguredNode(ctx, args);
   const replica = await connect();
   try {
     const status = await replica.status();

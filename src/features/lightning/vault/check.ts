@@ -1,4 +1,4 @@
-import type { VaultCheck } from '../ports.ts';
+import type { LightningVaultCheck } from '../ports.ts';
 import { EntryDamaged, type EntryLink } from './entry.ts';
 import { type LogLocation, readVerifiedEntry } from './log.ts';
 
@@ -11,19 +11,19 @@ export interface EntriesToCheck extends LogLocation {
   /** The vault's newest entry. Only the entries that are needed to rebuild its database state are checked. */
   readonly newest: EntryLink;
   /** The last check of this vault. */
-  readonly before: VaultCheck | undefined;
+  readonly before: LightningVaultCheck | undefined;
   readonly now: Date;
   readonly signal: AbortSignal;
 }
 
 /** Reads the entries added since the last check, and some older ones. Rejects if the vault cannot be read. */
-export async function verifyNewAndSomeOlderEntries({
+export async function verifyDueEntries({
   newest,
   before,
   now,
   signal,
   ...location
-}: EntriesToCheck): Promise<VaultCheck> {
+}: EntriesToCheck): Promise<LightningVaultCheck> {
   const { base, n: last } = newest.header;
   const { url } = location.vault;
   const known = before !== undefined && before.newest >= base && before.newest <= last ? before : undefined;

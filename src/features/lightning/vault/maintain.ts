@@ -1,5 +1,5 @@
-import type { VaultCheck, VaultDamage } from '../ports.ts';
-import { verifyNewAndSomeOlderEntries } from './check.ts';
+import type { LightningVaultCheck, VaultDamage } from '../ports.ts';
+import { verifyDueEntries } from './check.ts';
 import type { EntryLink } from './entry.ts';
 import type { LogWriter } from './log.ts';
 import { readLastVaultCheckResult, saveVaultCheckResult } from './report.ts';
@@ -32,7 +32,7 @@ export async function maintainVault(
   const { folder, signedBy, signal } = options;
   const { vault, node, clock } = options.writer;
   const before = readLastVaultCheckResult(folder, vault.url);
-  const found = await verifyNewAndSomeOlderEntries({
+  const found = await verifyDueEntries({
     vault,
     node,
     signedBy,
@@ -79,6 +79,6 @@ function isVaultCheckDue({ folder, writer, checkEvery }: VaultMaintenanceOptions
 
 /** Whether the newest state has damage, and was not shipped again yet. */
 export const hasUnrepairedDamage = (
-  check: VaultCheck | undefined,
-): check is VaultCheck & { readonly damage: VaultDamage } =>
+  check: LightningVaultCheck | undefined,
+): check is LightningVaultCheck & { readonly damage: VaultDamage } =>
   check?.damage !== undefined && check.damage.mendedAt === undefined;

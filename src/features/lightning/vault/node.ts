@@ -4,7 +4,7 @@ import { getErrorMessage } from '../../../core/errors.ts';
 import { computeKeyFingerprint } from '../../../io/signatures.ts';
 import { WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { unlinkAndTruncateGradually } from '../log/in-steps.ts';
+import { removeGradually } from '../log/in-steps.ts';
 import type { WriteJournal } from '../log/journal.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { ReplicaStatus } from '../ports.ts';
@@ -136,7 +136,7 @@ export class VaultNode extends ReplicatedNode {
       getVersionDelta(await this.checkUploadIntegrity(), version) <= 0
     )
       return;
-    await unlinkAndTruncateGradually(this.uploadPath);
+    await removeGradually(this.uploadPath);
     throw createRolledBackError(this.name, version);
   }
 

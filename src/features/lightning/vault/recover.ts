@@ -6,7 +6,7 @@ import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { readRecordsUntilIncomplete } from '../log/read.ts';
-import { checkIntegrityAndReadVersion, rebuildDatabase } from '../log/rebuild.ts';
+import { readVerifiedVersion, rebuildDatabase } from '../log/rebuild.ts';
 import { decodeRecord, RECORD } from '../log/record.ts';
 import { startNewLogFromDatabase } from '../log/reset.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
@@ -48,7 +48,7 @@ export async function takeOverLogFromVault({ folder, writer, decrypt }: LogRecov
     const last = await readNewestEntry({ ...location, node: getWritesStreamName(location.node) });
     if (last === undefined)
       throw new NothingToRecover(location.node, location.vault.url, 'the node never waited for this vault');
-    const version = await rebuildFromLogAndSingleWrites(location, last, { decrypt, to });
+    const version = await rebuildNewestState(location, last, { decrypt, to });
     if (!(await claimWriteStream({ ...writer, node: last.header.node }, last, version))) continue;
     startNewLogFromDatabase(folder, to, version);
     return version;
@@ -56,7 +56,7 @@ export async function takeOverLogFromVault({ folder, writer, decrypt }: LogRecov
 }
 
 /** Rebuilds the database from the shipped log and the single writes after it. */
-async function rebuildFromLogAndSingleWrites(
+async function rebuildNewestState(
   location: LogLocation,
   newestWriteEntry: Entry,
   { decrypt, to }: { readonly decrypt: ByteFilter; readonly to: string },
@@ -122,7 +122,7 @@ async function appendUnshippedWritesToLog(
 ): Promise<void> {
   const log = getLogPath(folder, 1);
   const written = readLastWriteVersion(log);
-  const base = files.snapshot === undefined ? 0 : checkIntegrityAndReadVersion(getSnapshotPath(folder, files.snapshot));
+  const base = files.snapshot === undefined ? 0 : readVerifiedVersion(getSnapshotPath(folder, files.snapshot));
   const version = written ?? base;
   const entries: Entry[] = [];
   // Walks back through the per-write entries to one version before the log's: a reset log may be that far behind.

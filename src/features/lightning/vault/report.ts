@@ -1,23 +1,23 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
-import type { VaultCheck } from '../ports.ts';
+import type { LightningVaultCheck } from '../ports.ts';
 
 /** The file in the node's folder with the last vault check. `ship` writes it, and the replica reports its content. */
 const VAULT_CHECK_FILE = 'vault.json';
 
 /** Undefined if the file is missing, corrupt, or about another vault than `expectedVaultUrl`. The next check starts over. */
-export function readLastVaultCheckResult(folder: string, expectedVaultUrl?: string): VaultCheck | undefined {
+export function readLastVaultCheckResult(folder: string, expectedVaultUrl?: string): LightningVaultCheck | undefined {
   const file = join(folder, VAULT_CHECK_FILE);
   if (!existsSync(file)) return undefined;
   try {
-    const check = JSON.parse(readFileSync(file, 'utf8')) as VaultCheck;
+    const check = JSON.parse(readFileSync(file, 'utf8')) as LightningVaultCheck;
     return expectedVaultUrl === undefined || check.url === expectedVaultUrl ? check : undefined;
   } catch {
     return undefined;
   }
 }
 
-export function saveVaultCheckResult(folder: string, check: VaultCheck): void {
+export function saveVaultCheckResult(folder: string, check: LightningVaultCheck): void {
   writeFileAtomicallySync(join(folder, VAULT_CHECK_FILE), `${JSON.stringify(check)}\n`);
 }

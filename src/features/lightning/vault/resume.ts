@@ -1,6 +1,6 @@
 import { sha256 } from '../../../io/digest.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
-import type { VaultCheck } from '../ports.ts';
+import type { LightningVaultCheck } from '../ports.ts';
 import { decodeSignedHeader, EntryDamaged, type EntryLink } from './entry.ts';
 import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readVerifiedEntry } from './log.ts';
 import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
@@ -67,7 +67,12 @@ function reportDamage(options: VaultMaintenanceOptions, damagedEntryNumber: numb
   const before = readLastVaultCheckResult(folder, url);
   if (hasUnrepairedDamage(before)) return;
   const now = writer.clock.now().toISOString();
-  const check: VaultCheck = before ?? { url, checkedAt: now, newest: damagedEntryNumber, next: damagedEntryNumber };
+  const check: LightningVaultCheck = before ?? {
+    url,
+    checkedAt: now,
+    newest: damagedEntryNumber,
+    next: damagedEntryNumber,
+  };
   const damage = { entries: [message], foundAt: now };
   saveVaultCheckResult(folder, { ...check, damage });
   warnAboutDamage(damage, options);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { WriteRefused } from '../errors.ts';
-import { getLogPath, listNewestSnapshotAndLogs } from '../log/files.ts';
+import { getLogPath, listLogFiles } from '../log/files.ts';
 import type { WriteJournal } from '../log/journal.ts';
 import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '../replica/server.ts';
 import { VaultNode, type VaultNodeOptions } from './node.ts';
@@ -24,12 +24,12 @@ export interface VaultServerOptions
  */
 export async function serveVaultReplica(options: VaultServerOptions): Promise<ReplicaServer> {
   const vaultNodes: VaultNode[] = [];
-  const openAndTrackNode = async (name: string, journal: WriteJournal) => {
+  const openServedNode = async (name: string, journal: WriteJournal) => {
     const node = await openOrRecoverVaultNode(name, journal, options);
     vaultNodes.push(node);
     return node;
   };
-  const server = await serveReplica({ ...options, openNode: openAndTrackNode });
+  const server = await serveReplica({ ...options, openNode: openServedNode });
   const shipping = setInterval(() => vaultNodes.forEach((node) => void node.shipLogOrWarn()), options.shipEvery);
   return {
     port: server.port,
@@ -73,6 +73,6 @@ const createIdentityMissingError = (node: string, vaultUrl: string): WriteRefuse
 /** Whether a node's folder has no write and no database. */
 function createFolderAndCheckEmpty(folder: string): boolean {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const { snapshot, logs } = listNewestSnapshotAndLogs(folder);
+  const { snapshot, logs } = listLogFiles(folder);
   return snapshot === undefined && logs.every((number) => statSync(getLogPath(folder, number)).size === 0);
 }

@@ -4,7 +4,7 @@ import { TargetAway } from '../errors.ts';
 import { readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { getLogPath, getSnapshotPath, listNewestSnapshotAndLogs } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
 import { decodeRecord, RECORD, RECORD_HEADER_BYTES, readRecordLength } from '../log/record.ts';
 import { writeVaultVersion } from '../replica/in-vault.ts';
 import { readReachedVersionIfAhead, recordReachedVersionIfAhead } from '../replica/newer-version.ts';
@@ -47,7 +47,7 @@ export async function uploadNextEntry(
   if (vaultVersion !== null && replicaVersion !== undefined)
     recordReachedVersionIfAhead(folder, replicaVersion, position === 0 ? (vaultVersion - 1) >>> 0 : vaultVersion);
   const addition =
-    (await readNextSnapshotOrLogChunk(folder, newestShippedEntry, restartFromFullState)) ??
+    (await readNextEntry(folder, newestShippedEntry, restartFromFullState)) ??
     buildNewerVersionMarker(folder, newestShippedEntry, replicaVersion);
   if (addition === undefined) return undefined;
   // An uploaded database may be missing the newest write, which its node then sends again.
@@ -84,12 +84,12 @@ function buildNewerVersionMarker(
   return { kind: 'writes', beginsState: false, payload: Buffer.alloc(0), version, replica: { ...replica, position } };
 }
 
-async function readNextSnapshotOrLogChunk(
+async function readNextEntry(
   folder: string,
   newestShippedEntry: EntryLink | undefined,
   restartFromFullState: boolean,
 ): Promise<NewEntryContent | undefined> {
-  const { snapshot } = listNewestSnapshotAndLogs(folder);
+  const { snapshot } = listLogFiles(folder);
   const shipped = newestShippedEntry?.header.replica;
   const isNew = restartFromFullState || shipped === undefined || shipped.log < (snapshot?.number ?? 1);
   const from = isNew ? { log: snapshot?.number ?? 1, position: 0 } : shipped;

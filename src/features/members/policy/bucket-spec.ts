@@ -4,7 +4,7 @@ import {
   type AwsLocation,
   MemberBucketSpec,
   parseAccountRegionalName,
-  parseKeyAccountAndRegion,
+  parseKeyLocation,
 } from '../../../core/members/template.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorAwsAccount } from '../open-destination.ts';
@@ -64,12 +64,12 @@ const OPTION_BY_FIELD: Readonly<Record<string, string>> = {
 };
 
 /** Throws `UsageError` for a template that would fail at the member, or grant permissions to a wrong account. */
-export function assertSpecFitsLocationAndTemplate(
+export function assertSpecValid(
   { bucket, key, lock }: MemberBucketSpec,
   location: AwsLocation | undefined,
   kind: TemplateKind,
 ): void {
-  const keyLocation = key === undefined ? undefined : parseKeyAccountAndRegion(key);
+  const keyLocation = key === undefined ? undefined : parseKeyLocation(key);
   const bucketLocation = bucket === undefined ? undefined : parseAccountRegionalName(bucket);
   const locations = [location, bucketLocation, keyLocation].filter((each) => each !== undefined);
   for (const { account, region } of locations) {

@@ -12,14 +12,14 @@ import {
   getMemberBucketName,
   type MemberBucketSpec,
   parseAccountRegionalName,
-  parseKeyAccountAndRegion,
+  parseKeyLocation,
 } from '../../../core/members/template.ts';
 import { getMemberPrefix } from '../../../core/names.ts';
 import { readMember } from '../../../vault/members/members.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorPartition } from '../open-destination.ts';
-import { assertSpecFitsLocationAndTemplate, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
+import { assertSpecValid, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
 import { formatMemberTemplate, formatPrettyJsonAsLines, type TemplateKind } from './templates.ts';
 
 export interface PolicyRequest extends BucketOptions {
@@ -48,7 +48,7 @@ export interface MemberPolicy {
  * Builds the template or policy for a member's bucket. Changes nothing. Reads the vault only if it is outside AWS,
  * because its registry may have the member's bucket on another S3 server.
  */
-export async function buildMemberBucketTemplateOrPolicy(ctx: Context, request: PolicyRequest): Promise<MemberPolicy> {
+export async function buildMemberTemplate(ctx: Context, request: PolicyRequest): Promise<MemberPolicy> {
   const { config } = ctx;
   const { id, bucket, account, region } = selectNamedOrOnlyMember(config, request.member);
   const nonAws = await findNonAwsBucket(ctx, id, request);
@@ -65,8 +65,8 @@ export function buildAwsPolicy(
   spec: MemberBucketSpec,
   { account, region, partition }: { account: string | undefined; region: string | undefined; partition: string },
 ): MemberPolicy {
-  const location = account === undefined ? undefined : findMemberAccountAndRegion(account, region, spec);
-  assertSpecFitsLocationAndTemplate(spec, location, kind);
+  const location = account === undefined ? undefined : findMemberLocation(account, region, spec);
+  assertSpecValid(spec, location, kind);
   // If the member's AWS account and Region are unknown, takes them from a bucket name that includes both.
   const stackLocation = location ?? parseAccountRegionalName(spec.bucket ?? '');
   const template = formatMemberTemplate(kind, spec, stackLocation, partition);
@@ -157,18 +157,18 @@ function selectNamedOrOnlyMember({ members = [] }: Config, requestedMemberId: st
 }
 
 /** The member's account and Region. If the config has no Region, it may be in the name of the bucket or key. */
-function findMemberAccountAndRegion(
+function findMemberLocation(
   account: string,
   configuredRegion: string | undefined,
   { bucket = '', key = '' }: MemberBucketSpec,
 ) {
-  const region = configuredRegion ?? (parseAccountRegionalName(bucket) ?? parseKeyAccountAndRegion(key))?.region;
+  const region = configuredRegion ?? (parseAccountRegionalName(bucket) ?? parseKeyLocation(key))?.region;
   return region === undefined ? undefined : { account, region };
 }
 
 /** Builds the statement that the member must add to an existing KMS key, whose policy a template cannot change. */
 function buildExistingKeyStatement(spec: MemberBucketSpec, location: AwsLocation | undefined, partition: string) {
-  const at = spec.key === undefined ? undefined : parseKeyAccountAndRegion(spec.key);
+  const at = spec.key === undefined ? undefined : parseKeyLocation(spec.key);
   if (at === undefined) return undefined;
   const access: MemberAccess = { ...spec, bucket: getMemberBucketName(spec, location ?? at), partition };
   return buildMemberKeyStatement(access, at.region);

@@ -13,11 +13,7 @@ import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { NotADocument } from '../../../vault/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest, toRecordedPosition } from '../../../vault/manifests.ts';
-import {
-  type VerifiedSet,
-  type VerifySetOptions,
-  verifySetStructureAndLoad,
-} from '../../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { openArtifactForRestore } from '../open-artifact.ts';
 import { assertNotTooOld } from './age.ts';
 import {
@@ -85,7 +81,7 @@ export interface RestoredDatabase {
   readonly lost: readonly string[];
   /** What differs from the captured database, and the statement that corrects it. */
   readonly leftOut: readonly LeftOut[];
-  /** When an earlier call of `restoreAndSwapDatabases` put the database in place. Absent if this call did. */
+  /** When an earlier call of `restorePlannedDatabases` put the database in place. Absent if this call did. */
   readonly inPlaceSince?: string;
 }
 
@@ -94,7 +90,7 @@ export interface RestoredDatabase {
  * only if all of them do. After an interruption, call it again: it continues from the databases' names and comments.
  * Rejects with a class of `errors.ts`, `NoSafeSet`, `ArtifactDamaged`, `IdentityNeeded`, or an error of the databases.
  */
-export async function restoreAndSwapDatabases(plan: RestorePlan, options: ApplyOptions): Promise<RestoredDatabase[]> {
+export async function restorePlannedDatabases(plan: RestorePlan, options: ApplyOptions): Promise<RestoredDatabase[]> {
   const set = await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
   const { fencedBy, ...rest } = options;
@@ -146,7 +142,7 @@ export async function verifyPlannedSet(
   plan: RestorePlan,
   options: VerifySetOptions,
 ): Promise<VerifiedSet & { protocol: RestoreProtocol }> {
-  const set = await verifySetStructureAndLoad(plan.node, plan.seq, options);
+  const set = await loadCheckedSet(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
   const protocol = requireProtocolOfValidSet(set, acceptsUnproven(plan));
   for (const { component, artifact } of plan.components) {

@@ -11,7 +11,7 @@ export interface CurrentNames {
 }
 
 /** The names for each component. Rejects like `openDestinations`, and with `ForeignDatabase`. */
-export async function queryStagingAndKeptNames(
+export async function querySwapNames(
   plan: RestorePlan,
   set: VerifiedSet,
   options: DestinationOptions,

@@ -22,7 +22,7 @@ export interface DatabasePreview {
   readonly doubts: readonly LeftOut[];
 }
 
-/** Does all checks of `restoreAndSwapDatabases`, and changes nothing. */
+/** Does all checks of `restorePlannedDatabases`, and changes nothing. */
 export async function previewDatabaseRestores(plan: RestorePlan, options: ApplyOptions): Promise<DatabasePreview[]> {
   const set = await verifyPlannedSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());

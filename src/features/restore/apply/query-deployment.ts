@@ -15,7 +15,7 @@ async function tryRunProgram(environment: Environment, ...argv: readonly string[
 }
 
 /** Reads the variables of a `docker compose` folder, and the image tag of its containers. */
-export async function readComposeVariablesAndImageTag(
+export async function readComposeSettings(
   dir: string,
   env: Environment,
 ): Promise<{ readonly variables: Environment; readonly imageTag?: string }> {

@@ -51,7 +51,7 @@ interface VerifiedNodePlan {
   readonly old: OldNode | undefined;
 }
 
-/** Verifies that a plan is still valid, and inspects the old node. Rejects like `restoreAndSwapDatabases`. */
+/** Verifies that a plan is still valid, and inspects the old node. Rejects like `restorePlannedDatabases`. */
 export async function verifyNodePlan(plan: RestorePlan, options: VerifyNodePlanOptions): Promise<VerifiedNodePlan> {
   const set = await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
@@ -114,7 +114,7 @@ function findCapturedNode({ components }: RestorePlan, { proof }: VerifiedSet): 
 
 /**
  * Restores a set into a running node. A component is read and verified completely before any of it is sent. After an
- * interruption, call it again to continue. Rejects like `restoreAndSwapDatabases`, with `OldNodeActive`, or with the node's error.
+ * interruption, call it again to continue. Rejects like `restorePlannedDatabases`, with `OldNodeActive`, or with the node's error.
  */
 export async function restoreIntoNode(
   plan: RestorePlan,

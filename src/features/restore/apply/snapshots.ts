@@ -13,7 +13,7 @@ import {
   type RdsTarget,
 } from '../../../core/restore/rds.ts';
 import {
-  describeRequestedStorageAndLogExports,
+  describeRequestedSettings,
   describeSettingsNotRestored,
   REFUSED_SETTINGS_TAG,
 } from '../../../core/restore/rds-settings.ts';
@@ -142,7 +142,7 @@ function describeSettingsRefusedByRds(
 ): string[] {
   const code = restoredInstance?.tags[REFUSED_SETTINGS_TAG];
   if (code === undefined) return [];
-  const refused = describeRequestedStorageAndLogExports(snapshot).join('; ');
+  const refused = describeRequestedSettings(snapshot).join('; ');
   return [`${beside} has the defaults of RDS, which refused these settings (${code}), so set them by hand: ${refused}`];
 }
 
@@ -238,7 +238,7 @@ async function runCopyStep(
   switch (step.next) {
     case 'restore':
       await copies.restore(target, tags);
-      onStep?.(component, `restoring ${describeSnapshotOrLogSource(target)} as ${target.beside}`);
+      onStep?.(component, `restoring ${describeRdsOrigin(target)} as ${target.beside}`);
       return undefined;
     case 'add-instance':
       await copies.addInstance(target, tags);
@@ -253,7 +253,7 @@ async function runCopyStep(
   }
 }
 
-const describeSnapshotOrLogSource = ({ snapshot, log }: RdsTarget): string =>
+const describeRdsOrigin = ({ snapshot, log }: RdsTarget): string =>
   log === undefined ? snapshot.id : `${log.source} to ${log.to}`;
 
 /** Checks the readings of the restored databases against the ledger's invariants. Returns the components without a reading. */

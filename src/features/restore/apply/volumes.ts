@@ -67,10 +67,7 @@ export async function compareVolumeDatabasesWithSet(
  * Verifies that the volumes' databases match the set and have no clients. Marks them as restored. Rejects with
  * `FenceMissing`, `VolumeNotBack`, `TargetInUse`, or an error of the set.
  */
-export async function verifyVolumesAndMarkRestored(
-  plan: RestorePlan,
-  options: ApplyOptions,
-): Promise<VolumeDatabase[]> {
+export async function acceptRestoredVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
   const { fencedBy } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
   const databases = await compareVolumeDatabasesWithSet(plan, options);

@@ -18,11 +18,7 @@ import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
-import {
-  type VerifiedSet,
-  type VerifySetOptions,
-  verifySetStructureAndLoad,
-} from '../../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { VolumeNotDrilled } from '../apply/errors.ts';
 import {
   assertRestoredPositions,
@@ -33,7 +29,7 @@ import {
 } from '../apply/reading.ts';
 import { requireProtocolOfValidSet } from '../apply/valid-set.ts';
 import { openArtifactForRestore } from '../open-artifact.ts';
-import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
+import { runNodeSteps, STAY_HEALTHY_STEP, type StartOptions } from './start-node.ts';
 import {
   createTimedStepRunner,
   type DrillStep,
@@ -84,7 +80,7 @@ export type DrillResult = Omit<DrillRecord, 'signer'>;
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
-  const set = await verifySetStructureAndLoad(node, seq, options);
+  const set = await loadCheckedSet(node, seq, options);
   const steps: DrillStep[] = [];
   const runStep = createTimedStepRunner(steps, options);
   const runSetValidationStep = async () => ({
@@ -162,7 +158,7 @@ async function drillInTemporaryServers(
     });
     if (options.start === undefined) return;
     const start = { ...options.start, findHealthProblem: set.proof.protocol?.restore.findHealthProblem };
-    await startAndWatchNode(start, logins, runStep, options);
+    await runNodeSteps(start, logins, runStep, options);
   } finally {
     for (const server of [...servers.values(), ...physical.values()]) await server.stop();
   }

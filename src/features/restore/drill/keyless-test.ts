@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { isChainNode } from '../../../config/order.ts';
 import { explainUntestable } from '../../../config/restore-tests.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { findFirstWorstOrLastStep } from '../../../core/sets/drill.ts';
+import { findDecidingStep } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import { findPgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
@@ -40,10 +40,7 @@ export interface RestoreTestResult {
 }
 
 /** Takes a backup that a passing key opens too, and tests it. Rejects like `backUpNode`, or with `UsageError`. */
-export async function backUpAndTestRestore(
-  ctx: Context,
-  request: { readonly node: string },
-): Promise<RestoreTestResult> {
+export async function testFreshBackup(ctx: Context, request: { readonly node: string }): Promise<RestoreTestResult> {
   const node = requireNamedOrOnlyNode(ctx.config, request.node);
   const why = explainUntestable(ctx.config, node);
   if (why !== undefined)
@@ -90,7 +87,7 @@ export async function testRestore(
     // The drill's own record says why it has not passed.
     await record();
     if (result.outcome === 'passed') return { set, outcome: 'passed' };
-    const { name = 'no step', text } = findFirstWorstOrLastStep(result.steps) ?? {};
+    const { name = 'no step', text } = findDecidingStep(result.steps) ?? {};
     return {
       set,
       outcome: result.outcome === 'failed' ? 'failed' : 'not run',

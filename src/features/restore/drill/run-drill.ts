@@ -50,9 +50,9 @@ export interface DrillReport {
 
 /** Restores a set or a chain in isolation, checks and times it, and writes a signed record of the result. */
 export const runDrill = (base: VaultContext, request: DrillRequest): Promise<DrillReport> =>
-  withRecording(base, 'restore test', (ctx) => runAndRecordDrill(ctx, request));
+  withRecording(base, 'restore test', (ctx) => runRecordedDrill(ctx, request));
 
-async function runAndRecordDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
+async function runRecordedDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
   const { set, start, healthy, stay, jobs, identity, client, binary, genesis } = request;
   assertSetBelongsToNode(request.node, set);
   const localOptions = { start, healthy, stay, jobs, dir: request.dir, identity, client, binary, genesis };

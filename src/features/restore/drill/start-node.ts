@@ -1,5 +1,5 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { escapeAndTruncateLine } from '../../../core/printable.ts';
+import { toPrintableLine } from '../../../core/printable.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
@@ -54,7 +54,7 @@ const START_TIMEOUT_SECONDS = 1800;
 const RESPONSE_TIMEOUT_MS = 10_000;
 
 /** Runs the steps that start the node's software and watch its health. Stops every process that it has started. */
-export async function startAndWatchNode(
+export async function runNodeSteps(
   options: StartOptions,
   logins: ReadonlyMap<string, DatabaseLogin>,
   runStep: RunStep,
@@ -152,7 +152,7 @@ async function fetchHealthProblem(
     const http = createGuardedHttp({ origins: [new URL(url).origin] }, { totalMs: RESPONSE_TIMEOUT_MS });
     const { status, body } = await http(url, { signal });
     const problem = findHealthProblem?.(body.toString());
-    if (problem !== undefined) return `${url} says "${escapeAndTruncateLine(problem)}"`;
+    if (problem !== undefined) return `${url} says "${toPrintableLine(problem)}"`;
     return status >= 200 && status < 300 ? undefined : `${url} answers with ${status}`;
   } catch (error) {
     signal.throwIfAborted();

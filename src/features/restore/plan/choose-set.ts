@@ -22,7 +22,7 @@ import {
   readManifest,
 } from '../../../vault/manifests.ts';
 import { describeNestedVaults } from '../../../vault/uncited.ts';
-import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { describeArchived } from '../../../vault/verify-size.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -98,7 +98,7 @@ async function readAgePolicy(
 }
 
 async function verifyCandidateInDetail(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
-  const set = await verifySetStructureAndLoad(node, chosen.seq, options);
+  const set = await loadCheckedSet(node, chosen.seq, options);
   const { place } = options;
   const { uncopied } =
     place === undefined ? chosen : await findSnapshotsRestorableInLocation(options.vault, set.manifest, place);
@@ -133,7 +133,7 @@ export async function findNewestUsableSet(
   now: Date,
   { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
 ): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
-  const node = await resolveNamedOrOnlyNodeWithSets(options.vault, requestedNodeName);
+  const node = await resolveBackedUpNode(options.vault, requestedNodeName);
   const passedOver: PassedOver[] = [];
   const reports: SetReport[] = [];
   for await (const seq of listManifestSeqsNewestFirst(options.vault, node)) {
@@ -159,10 +159,7 @@ export const createMissingPublicKeyError = (): UsageError =>
   );
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
-export async function resolveNamedOrOnlyNodeWithSets(
-  vault: Vault,
-  requestedNodeName: string | undefined,
-): Promise<string> {
+export async function resolveBackedUpNode(vault: Vault, requestedNodeName: string | undefined): Promise<string> {
   const nodes: string[] = [];
   for (const node of requestedNodeName === undefined ? await listVaultSubfolderNames(vault) : [requestedNodeName]) {
     if ((await findNewestSetSeq(vault, node)) > 0) nodes.push(node);

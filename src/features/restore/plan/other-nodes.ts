@@ -59,7 +59,7 @@ export async function findConflictsWithUnrestoredDatabases(
     });
   }
   const all = parts.map((part) => prependPlannedPointInTimeState(part, planned));
-  const findPlannedOrUsableStateIndex = ({ id, states }: Part): number =>
+  const findStateIndex = ({ id, states }: Part): number =>
     states.findIndex(({ choice, against }) =>
       moved.has(id) ? 'set' in choice && choice.set === findPlannedSetOrTime(id, planned) : against === undefined,
     );
@@ -67,14 +67,14 @@ export async function findConflictsWithUnrestoredDatabases(
     const reader = all[lower];
     const source = all[upper];
     if (reader === undefined || source === undefined || moved.has(reader.id) === moved.has(source.id)) return [];
-    const below = findPlannedOrUsableStateIndex(reader);
-    const above = findPlannedOrUsableStateIndex(source);
+    const below = findStateIndex(reader);
+    const above = findStateIndex(source);
     const found = below < 0 || above < 0 ? undefined : findConflict(below, above);
     if (found === undefined) return [];
     const [side, restored, other] = moved.has(reader.id)
       ? (['lower', reader, source] as const)
       : (['upper', source, reader] as const);
-    const choice = other.states[findPlannedOrUsableStateIndex(other)]?.choice;
+    const choice = other.states[findStateIndex(other)]?.choice;
     const name = choice?.kind === 'set' ? `${other.id} of ${choice.set}` : other.id;
     return [
       {

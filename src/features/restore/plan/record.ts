@@ -35,7 +35,7 @@ export async function tryRecordRestore(
     const at = toInstant(ctx.clock.now());
     await appendRestoreEntryForPlan(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
   } catch (error) {
-    warnRecordFailedOrRethrow(ctx, error);
+    warnNotRecorded(ctx, error);
   }
 }
 
@@ -53,7 +53,7 @@ async function findNewestRestoreOfDatabases(
   return undefined;
 }
 
-function warnRecordFailedOrRethrow(ctx: BaseContext, error: unknown): void {
+function warnNotRecorded(ctx: BaseContext, error: unknown): void {
   if (!(error instanceof LedgerholdError)) throw error;
   ctx.report({ type: 'warning', message: `the vault has no record of this: ${error.message}. ${error.remedy}` });
 }
@@ -134,7 +134,7 @@ async function appendMissingRestoreEntries(
       });
     }
   } catch (error) {
-    warnRecordFailedOrRethrow(ctx, error);
+    warnNotRecorded(ctx, error);
   }
 }
 

@@ -7,7 +7,7 @@ import {
   type RestoreEntry,
 } from '../../../core/restore/restore-log.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { type Promotion, queryPromotionAndLastReplayTimes } from '../../../io/postgres/replication/promotion.ts';
+import { type Promotion, queryPromotionTimes } from '../../../io/postgres/replication/promotion.ts';
 import { readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import type { Context } from '../../shared/context.ts';
@@ -62,12 +62,12 @@ export async function surveyAffectedParts(
     logs.set(node, await readRestoredOrTrustedEntries(options.vault, node, options.publicKeys));
   }
   const present = new Map<string, CurrentState>();
-  const collectPartStateAndRestores = async (part: ConfiguredPart): Promise<void> => {
+  const surveyPart = async (part: ConfiguredPart): Promise<void> => {
     const { id, node } = part;
     const prepared = nodes.get(node);
     if (prepared === undefined) return;
     const known = { prepared, isLost: lost.has(id), sets: stored.get(node) ?? [] };
-    const { restored = [], ...now } = await readPositionAndEarlierRestores(ctx, part, known);
+    const { restored = [], ...now } = await readCurrentState(ctx, part, known);
     // The vault remembers a restore also after its old databases were removed.
     const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
     const { promotion } = now;
@@ -79,10 +79,10 @@ export async function surveyAffectedParts(
   // Query lost servers concurrently, because each may hang until the connection times out.
   await mapConcurrent(
     affected.filter(({ id }) => lost.has(id)),
-    collectPartStateAndRestores,
+    surveyPart,
   );
   // Read readers before their sources, because the network advances between the reads.
-  for (const part of affected) if (!lost.has(part.id)) await collectPartStateAndRestores(part);
+  for (const part of affected) if (!lost.has(part.id)) await surveyPart(part);
   const bare = configured.map(({ id, node, component, role, reads, config }) => {
     // Unaffected parts stay as they are, and nothing is compared with them.
     const { states, restored } = present.get(id) ?? {
@@ -120,7 +120,7 @@ interface PartContext {
   readonly sets: readonly SurveyedSet[];
 }
 
-async function readPositionAndEarlierRestores(
+async function readCurrentState(
   ctx: Context,
   part: ConfiguredPart,
   { prepared, isLost, sets }: PartContext,
@@ -145,7 +145,7 @@ async function readPositionAndEarlierRestores(
       readCurrentPosition(part, prepared, query),
     );
     if (reading.status === 'unknown') return toUnreadableState(reading.reason);
-    const promotion = await queryPromotionAndLastReplayTimes(source, { environment });
+    const promotion = await queryPromotionTimes(source, { environment });
     return { states: [{ ...stay, reading }], restored, ...(promotion && { promotion }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

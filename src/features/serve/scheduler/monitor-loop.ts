@@ -1,5 +1,5 @@
 import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
+import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';
 import { type RunQueue } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { createRepeatableEvent } from './waiting.ts';
@@ -29,7 +29,7 @@ export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: Ab
       const isPingDue = hasSucceeded || untilPing <= 0;
       hasSucceeded = false;
       if (untilPing <= 0) untilPing = pingSeconds;
-      const assessment = await assessAndUpdateAlarms(ports, signal);
+      const assessment = await refreshAlarms(ports, signal);
       if (isPingDue) await pingIfAllIsWell(assessment, ports, signal);
     }
   };

@@ -1,7 +1,7 @@
 import { isInFuture } from '../../../core/time/future.ts';
 import { toSlot } from '../../../core/time/schedule.ts';
-import { chooseDueOrContinuationSlot, readCurrentSchedule, type ServedNode } from '../node-schedule.ts';
-import { isSealedWithMoreToExport, runBackupAndRetention, type ServedSlot, type SlotResult } from '../slot-work.ts';
+import { chooseWorkSlot, readCurrentSchedule, type ServedNode } from '../node-schedule.ts';
+import { isSealedWithMoreToExport, runSlotWork, type ServedSlot, type SlotResult } from '../slot-work.ts';
 import { createRunQueue, type RunQueue } from '../turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds } from './waiting.ts';
@@ -57,8 +57,8 @@ export async function runNewestDueSlot(node: ServedNode, ports: ServePorts, sign
   signal.throwIfAborted();
   const { slot: due, schedule } = await readCurrentSchedule(node, ports.clock.now(), ports.log, ports.recordFailure);
   if (due === undefined) return undefined;
-  const slot = toSlot(await chooseDueOrContinuationSlot(node, due, ports.clock.now(), ports.log));
-  const end = await runBackupAndRetention(node.name, slot, ports, signal);
+  const slot = toSlot(await chooseWorkSlot(node, due, ports.clock.now(), ports.log));
+  const end = await runSlotWork(node.name, slot, ports, signal);
   return { node: node.name, due, slot, end, schedule };
 }
 

@@ -1,6 +1,6 @@
 import type { Assessment } from '../../../core/findings.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { assessAndUpdateAlarms, pingIfAllIsWell } from '../monitor.ts';
+import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';
 import type { ServedNode } from '../node-schedule.ts';
 import {
   getSlotRun,
@@ -29,7 +29,7 @@ export async function runSchedulerOnce(
   const runs = nodes.map((node) =>
     queue.runAfterReaders(node, signal, async () => void slots.push(...(await runUntilCaughtUp(node, ports, signal)))),
   );
-  const copyAndDeliver = async () => {
+  const distribute = async () => {
     const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);
     const [errors] = await Promise.all([updateSecondVault(sealed, ports, signal), ports.deliver?.(signal)]);
     return errors;
@@ -37,17 +37,17 @@ export async function runSchedulerOnce(
   const ended = Promise.allSettled(runs);
   try {
     // The backups of the other nodes do not wait for a slow one.
-    while (!(await settlesWithin(EARLY_DELIVERY_SECONDS, ended, ports.pause))) await copyAndDeliver();
+    while (!(await settlesWithin(EARLY_DELIVERY_SECONDS, ended, ports.pause))) await distribute();
   } finally {
     await ended;
   }
   await Promise.all(runs);
-  const copyErrors = await copyAndDeliver();
+  const copyErrors = await distribute();
   for (const { name } of nodes) await ports.gatherEvidence?.(name, signal);
   const results = nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
-  const assessment = await assessAndUpdateAlarms(ports, signal);
+  const assessment = await refreshAlarms(ports, signal);
   if (results.some(({ end }) => end.state === 'done')) await pingIfAllIsWell(assessment, ports, signal);
   return { slots: results, assessment };
 }

@@ -1,7 +1,7 @@
 import { getInitialChainSettings } from '../../../config/every.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
-import { getIntervalSeconds } from '../../../core/chain/settings.ts';
+import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -32,7 +32,7 @@ export async function readChainStatus(
   const settings = await readStoredOrDefaultSettings(vault, node.name, getInitialChainSettings(node));
   const stored = await reads.readChainStatus(node.name);
   const { last, recoveryPoint } = stored;
-  const schedule = { enabled: settings.enabled, everySeconds: getIntervalSeconds(settings) };
+  const schedule = { enabled: settings.enabled, everySeconds: getChainIntervalSeconds(settings) };
   return {
     ...stored,
     ...schedule,

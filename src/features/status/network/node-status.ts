@@ -5,7 +5,7 @@ import { isSetNode } from '../../../config/order.ts';
 import { listChainCompanionNodes } from '../../../config/payloads.ts';
 import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
-import { getIntervalSeconds as getChainIntervalSeconds } from '../../../core/chain/settings.ts';
+import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Executions } from '../../../core/executions.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';

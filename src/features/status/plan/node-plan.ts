@@ -20,7 +20,7 @@ import { findPgBackRestConfig } from '../../restore/plan/wal/servers.ts';
 import { describeRunLongerThanInterval } from '../../restore/plan/wal/slow-runs.ts';
 import type { Context } from '../../shared/context.ts';
 import { getDatabaseVolumes, getMaxRestorableAgeHours, listRdsSnapshots } from '../../shared/node-snapshots.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { getDatabaseRepositories, openPhysicalBackupJanitor } from '../../shared/pgbackrest.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 
@@ -54,7 +54,7 @@ export async function planNodeBackup(
   anyNode: AnyNode,
   dumper: Dumper,
 ): Promise<NodeBackupPlan> {
-  const prepared = await prepareNodeDatabasesAndOrder(ctx, anyNode);
+  const prepared = await prepareSetNode(ctx, anyNode);
   const { node } = prepared;
   const keep = getNodeRetention(ctx.config, node);
   const retention = await previewRetention(ctx, vault, node.name, keep);

@@ -6,7 +6,7 @@ import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
-import { getIntervalSeconds } from '../../../core/chain/settings.ts';
+import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { SnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -102,7 +102,7 @@ const readChainSettings = (vault: Vault, node: EthereumNode) =>
 
 async function planChainBackup(vault: Vault, node: EthereumNode, now: Date): Promise<ChainBackupPlan> {
   const { last } = await readChainBackupStatus(vault, node.name, now);
-  const everySeconds = getIntervalSeconds(await readChainSettings(vault, node));
+  const everySeconds = getChainIntervalSeconds(await readChainSettings(vault, node));
   return { node, everySeconds, next: (last?.value.head?.number ?? -1) + 1 };
 }
 

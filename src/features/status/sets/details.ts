@@ -1,6 +1,6 @@
 import { listVaultSubfolderNames, readReceipts, requireSetBySelector } from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { addExpiryStateAndSignature, type ReadableSet } from './list.ts';
+import { type ReadableSet, toReadableSet } from './list.ts';
 import { checkSignaturesIfKeysGiven } from './signatures.ts';
 
 export interface SetDetailsRequest {
@@ -30,7 +30,7 @@ export async function readSetDetails(ctx: VaultContext, request: SetDetailsReque
     receipts.set(component, await readReceipts(vault, { start: start.key, end: end.key }));
   }
   const signatures = await checkSignaturesIfKeysGiven(ctx, [set]);
-  return { ...addExpiryStateAndSignature(set, signatures?.get(set.id)), receipts };
+  return { ...toReadableSet(set, signatures?.get(set.id)), receipts };
 }
 
 /** The config's only node, if the config's vault has it. That vault may also have the nodes of other configs. */

@@ -72,7 +72,7 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
   const sets = stored.map((set): ListedSet => {
     if (isReadable(set))
       return {
-        ...addExpiryStateAndSignature(set, signatures?.get(set.id)),
+        ...toReadableSet(set, signatures?.get(set.id)),
         ...(stillStored.has(set) && { isStillStored: true }),
         physical: physical.get(set) ?? [],
         isDamaged: damaged.has(set),
@@ -100,7 +100,7 @@ async function findStillStored(vault: Vault, sets: readonly StoredSet[]): Promis
   return found;
 }
 
-export const addExpiryStateAndSignature = (set: StoredSet, signature: SignatureStatus | undefined): ReadableSet => ({
+export const toReadableSet = (set: StoredSet, signature: SignatureStatus | undefined): ReadableSet => ({
   ...set,
   state: set.tombstone === undefined ? 'kept' : 'expired',
   signature,

@@ -1,5 +1,5 @@
 import type { Document } from '../../../vault/documents.ts';
-import { checkTrustedSignature, loadPinnedAndEndorsedKeys } from '../../../vault/trust.ts';
+import { checkTrustedSignature, resolveTrustedKeys } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
 export type SignatureStatus = Awaited<ReturnType<typeof checkTrustedSignature>>;
@@ -11,7 +11,7 @@ export async function checkSignaturesIfKeysGiven(
 ): Promise<ReadonlyMap<string, SignatureStatus> | undefined> {
   if (ctx.access.publicKey === undefined) return undefined;
   const vault = await ctx.openVault();
-  const trust = await loadPinnedAndEndorsedKeys(vault, await ctx.readTrustedKeys());
+  const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
   const signatures = new Map<string, SignatureStatus>();
   for (const { id, manifest } of sets) {
     signatures.set(id, await checkTrustedSignature(vault, trust, manifest, manifest.value.signer));

@@ -121,7 +121,7 @@ const FORMATS = { custom: 1, files: 3 } as const;
 type ArchiveFormat = keyof typeof FORMATS;
 const COMPRESSIONS = ['none', 'gzip', 'lz4', 'zstd'] as const;
 
-export function* readArchiveHeaderAndToc(input: Input, expectedFormat: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
+export function* readArchiveHead(input: Input, expectedFormat: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
   const within = 'its header';
   const magic = yield* parseFieldsWhenBuffered(input, within, (fields) => decodeFixedText(fields, MAGIC.length));
   if (magic !== MAGIC) throw new DumpDamaged(`it does not begin with ${MAGIC}`);

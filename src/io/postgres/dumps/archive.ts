@@ -2,7 +2,7 @@ import { createInflate, createZstdDecompress, type Inflate, type ZstdDecompress 
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { detachChunkBuffer } from '../../chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
+import { type ArchiveHead, readArchiveHead, type TocEntry } from './archive-toc.ts';
 import { createCopyRowReader, createCopyRowSkipper, type RowReader } from './copy-text.ts';
 import { INTEGER_BYTES, parseFieldsWhenBuffered, parseIntegerField } from './fields.ts';
 import { createFactCollector, type FactCollector } from './fold-facts.ts';
@@ -42,7 +42,7 @@ function* readArchive(
   pending: PendingWork,
   verifiesAllRows: boolean,
 ): Parser<DumpSummaryAndFacts> {
-  const head = yield* readArchiveHeaderAndToc(input);
+  const head = yield* readArchiveHead(input);
   const factCollector = createArchiveFactCollector(head, queries);
   yield* readBlocks(input, head, (entry, largeObject) => {
     if (largeObject !== undefined) return undefined;
@@ -52,7 +52,7 @@ function* readArchive(
       createRowReaderIfQueried(entry, head, factCollector) ?? (verifiesAllRows ? createRowSkipper(entry) : undefined);
     return rows && createDecompressingRowSink(rows, entry, head, pending);
   });
-  return buildArchiveSummaryAndFacts(head, factCollector, getBytesRead(input));
+  return summarizeArchive(head, factCollector, getBytesRead(input));
 }
 
 /** Returns the receiver for a table's rows or a large object's bytes. Undefined skips them. */
@@ -76,7 +76,7 @@ export function* readBlocks(input: Input, head: ArchiveHead, openSink: OpenSink)
     throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, before the data of ${missing.tag}`);
 }
 
-export function buildArchiveSummaryAndFacts(
+export function summarizeArchive(
   head: ArchiveHead,
   factCollector: FactCollector,
   dumpSizeBytes: number,

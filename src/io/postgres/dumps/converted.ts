@@ -15,7 +15,7 @@ const CONVERSIONS: readonly (readonly [RegExp, why: string, remedy: string])[] =
 const ARCHIVE_AS_TEXT = /^(?:\xff\xfeP.G.D.M.P|\xef\xbb\xbfPGDMP)/s;
 
 /** Throws `UnsupportedDump` for a dump that was converted reversibly, and `DumpDamaged` if irreversibly. */
-export function assertNotReencodedOrRecompressed(firstBytes: Buffer): void {
+export function assertNotConverted(firstBytes: Buffer): void {
   const head = firstBytes.toString('latin1');
   if (ARCHIVE_AS_TEXT.test(head)) {
     throw new DumpDamaged('it was saved as text, as PowerShell does after `>`; write it with `pg_dump -f FILE`');

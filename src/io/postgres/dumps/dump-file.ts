@@ -4,7 +4,7 @@ import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
 import { startProgram } from '../../process/program.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import { createArchiveReader } from './archive.ts';
-import { assertNotReencodedOrRecompressed } from './converted.ts';
+import { assertNotConverted } from './converted.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { readFolderDump } from './folder-dump.ts';
 import { createClusterDumpReader } from './plain-dump.ts';
@@ -24,7 +24,7 @@ export interface DumpFileOptions {
  * shows the format, not its name. Returns a reading for each database. Rejects with `DumpDamaged`, `CompressionDamaged`,
  * `UnsupportedDump`, `NotADump` or `FileUnreadable`.
  */
-export async function readDumpFileSummariesAndFacts(
+export async function summarizeDumpFile(
   path: string,
   options: DumpFileOptions,
 ): Promise<readonly DumpSummaryAndFacts[]> {
@@ -38,7 +38,7 @@ export async function readDumpFileSummariesAndFacts(
 
 export type DumpFormat = 'custom' | 'tar' | 'directory' | 'plain';
 
-/** Detects a dump's format from its first bytes. Rejects like `readDumpFileSummariesAndFacts`. */
+/** Detects a dump's format from its first bytes. Rejects like `summarizeDumpFile`. */
 export async function detectDumpFormat(path: string, options: DumpFileOptions): Promise<DumpFormat> {
   const stats = await stat(path).catch((cause: unknown) => {
     throw new FileUnreadable(path, { cause });
@@ -49,7 +49,7 @@ export async function detectDumpFormat(path: string, options: DumpFileOptions): 
   if (head.length === 0) throw new DumpDamaged('it is empty');
   if (head.toString('latin1', 0, 5) === 'PGDMP') return 'custom';
   if (head.toString('latin1', 257, 262) === 'ustar') return 'tar';
-  assertNotReencodedOrRecompressed(head);
+  assertNotConverted(head);
   if (/^\s*--\s/.test(head.toString('latin1'))) return 'plain';
   throw new NotADump('it does not begin like one');
 }

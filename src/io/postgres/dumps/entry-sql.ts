@@ -18,18 +18,18 @@ export function splitStatements(sql: string): string[] {
     start = at;
   }
   const rest = sql.slice(start);
-  return hasOnlyCommentsOrBlankLines(rest) ? statements : [...statements, rest.trim()];
+  return isEmptySql(rest) ? statements : [...statements, rest.trim()];
 }
 
 /** Whether the SQL has nothing to run. For objects that every database has, `pg_dump` writes only a comment. */
-const hasOnlyCommentsOrBlankLines = (sql: string): boolean => !/(?:^|\n)[^\S\n]*(?!--)\S/.test(sql);
+const isEmptySql = (sql: string): boolean => !/(?:^|\n)[^\S\n]*(?!--)\S/.test(sql);
 
 export const formatQualifiedName = ({ schema, tag }: Pick<TocEntry, 'schema' | 'tag'>): string =>
   `${schema === '' ? '' : `${quoteIdentifier(schema)}.`}${quoteIdentifier(tag)}`;
 
 /** Whether a new database already has the entry's object. With `--schema`, `pg_dump` would create `public` again. */
 export const isPresentInEmptyDatabase = ({ kind, tag, sql }: TocEntry): boolean =>
-  hasOnlyCommentsOrBlankLines(sql) || (kind === 'SCHEMA' && tag === 'public');
+  isEmptySql(sql) || (kind === 'SCHEMA' && tag === 'public');
 
 /** Kinds that `ALTER TABLE` also accepts. */
 const TABLE_KINDS = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE'];

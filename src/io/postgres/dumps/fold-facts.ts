@@ -63,7 +63,7 @@ export function createFactCollector(queries: readonly FactQuery[], dumped: Dumpe
       const answered = folds.map((fold) => ({ query: fold.query, answer: buildTableQueryAnswer(fold, present) }));
       const getAnswers = (query: FactQuery) => answered.filter((one) => one.query === query).map((one) => one.answer);
       return Object.fromEntries(
-        queries.map((query) => [query.as ?? query.table, sortBySchemaOrReportTooMany(getAnswers(query))] as const),
+        queries.map((query) => [query.as ?? query.table, sortAnswers(getAnswers(query))] as const),
       );
     },
   };
@@ -138,7 +138,7 @@ function requireColumnIndex(name: string, columns: readonly string[], { schema, 
 const MAX_SCHEMAS = 32;
 
 /** Sorts the answers by schema, so that a dump and a live database give the same order. */
-export function sortBySchemaOrReportTooMany(answers: FactAnswer[]): FactAnswer[] {
+export function sortAnswers(answers: FactAnswer[]): FactAnswer[] {
   if (answers.length > MAX_SCHEMAS) return [{ schema: '*', status: 'too-many-rows' }];
   return answers.sort((a, b) => (a.schema < b.schema ? -1 : 1));
 }

@@ -5,12 +5,12 @@ import { FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import {
   assertRowsComplete,
-  buildArchiveSummaryAndFacts,
   createArchiveFactCollector,
   createRowReaderIfQueried,
   createRowSkipper,
+  summarizeArchive,
 } from './archive.ts';
-import { readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
+import { readArchiveHead, type TocEntry } from './archive-toc.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { runParserOnBuffer } from './parser.ts';
 import type { DumpSummaryAndFacts } from './reading.ts';
@@ -30,7 +30,7 @@ export async function readFolderDump(
   const contents = await readFile(join(folder, TOC_FILE)).catch((cause: unknown) => {
     throw new FileUnreadable(join(folder, TOC_FILE), { cause });
   });
-  const head = runParserOnBuffer((input) => readArchiveHeaderAndToc(input, 'files'), contents);
+  const head = runParserOnBuffer((input) => readArchiveHead(input, 'files'), contents);
   const folds = createArchiveFactCollector(head, queries);
   let bytes = contents.length;
   const addBytesRead = (byteCount: number) => {
@@ -52,7 +52,7 @@ export async function readFolderDump(
     for (const entry of queue) await scanTable(entry);
   };
   await Promise.all(Array.from({ length: FILE_CONCURRENCY }, readQueuedTableFiles));
-  return buildArchiveSummaryAndFacts(head, folds, bytes);
+  return summarizeArchive(head, folds, bytes);
 }
 
 function* toGenerator<T>(items: readonly T[]): Generator<T, void> {

@@ -4,7 +4,7 @@ import { getErrorCode } from '../../../core/errors.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { DumpDamaged } from '../errors.ts';
 import { type ByteSink, readBlocks } from './archive.ts';
-import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
+import { type ArchiveHead, readArchiveHead, type TocEntry } from './archive-toc.ts';
 import type { Input, Parser } from './parser.ts';
 
 /** The rows of a table, or the bytes of one large object. */
@@ -40,7 +40,7 @@ export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>)
   };
   try {
     const input: Input = { bytes: Buffer.alloc(0), at: 0, before: 0 };
-    const parser = readArchiveHeaderAndToc(input);
+    const parser = readArchiveHead(input);
     let step = parser.next();
     while (step.done !== true) step = parser.next(await readChunk());
     const head = step.value;

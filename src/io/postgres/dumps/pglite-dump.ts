@@ -4,7 +4,7 @@ import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import { NoPostgresTools } from '../tool-folder.ts';
 import type { DumpOptions } from './dump.ts';
-import { readDumpSummaryAndFacts } from './reader.ts';
+import { summarizeDump } from './reader.ts';
 
 /** The content type (`Artifact.content`) stored for dumps in plain SQL. */
 export const PLAIN_DUMP = 'pg_dump-plain';
@@ -27,9 +27,9 @@ export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): 
   await database.exec('ROLLBACK; RESET ALL');
   await database.query(`SELECT set_config('search_path', $1, false)`, [rows[0]?.path]);
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const { summary } = await readDumpSummaryAndFacts(PLAIN_DUMP, toSingleChunkStream(bytes));
+  const { summary } = await summarizeDump(PLAIN_DUMP, toSingleChunkStream(bytes));
   const reading = await options.readPositions(
-    async (queries) => (await readDumpSummaryAndFacts(PLAIN_DUMP, toSingleChunkStream(bytes), queries)).facts,
+    async (queries) => (await summarizeDump(PLAIN_DUMP, toSingleChunkStream(bytes), queries)).facts,
   );
   options.onProgress?.({ bytes: bytes.length, of: bytes.length });
   const artifact = await options.store(toSingleChunkStream(bytes));

@@ -124,10 +124,10 @@ function* readUntilDatabaseDumpEnds(
     const sql = statements.addLine(line);
     if (sql !== undefined) yield* processDumpStatement(sql, input, dump);
   }
-  return buildSummaryAndFacts(dump, getBytesRead(input) - start);
+  return summarizePlainDump(dump, getBytesRead(input) - start);
 }
 
-function buildSummaryAndFacts(dump: DumpState, dumpSizeBytes: number): DumpSummaryAndFacts {
+function summarizePlainDump(dump: DumpState, dumpSizeBytes: number): DumpSummaryAndFacts {
   const { database, entries, versions } = dump;
   const serverVersion = versions.get('from database') ?? null;
   const dumpVersion = versions.get('by pg_dump') ?? null;

@@ -19,7 +19,7 @@ export function createDumpReader(dumpContentType: string, queries: readonly Fact
 }
 
 /** Reads a dump to its end. Resolves to its summary and the answers to `queries`. */
-export async function readDumpSummaryAndFacts(
+export async function summarizeDump(
   dumpContentType: string,
   source: AsyncIterable<Uint8Array>,
   queries: readonly FactQuery[] = [],

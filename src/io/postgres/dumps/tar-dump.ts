@@ -3,11 +3,11 @@ import { countTarPadding, parseTarHeader, TAR_BLOCK_BYTES, type TarHeader } from
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import {
   assertRowsComplete,
-  buildArchiveSummaryAndFacts,
   createArchiveFactCollector,
   createRowReaderIfQueried,
+  summarizeArchive,
 } from './archive.ts';
-import { readArchiveHeaderAndToc, type TocEntry } from './archive-toc.ts';
+import { readArchiveHead, type TocEntry } from './archive-toc.ts';
 import {
   createPushReaderFromParser,
   getBytesRead,
@@ -35,7 +35,7 @@ function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpSumma
     throw new UnsupportedDump(what, 'If it has the folder of a dump, unpack it with `tar -xf`, and give the folder.');
   }
   const start = getBytesRead(input);
-  const head = yield* readArchiveHeaderAndToc(input, 'files');
+  const head = yield* readArchiveHead(input, 'files');
   yield* consumeBytes(input, first.size + countTarPadding(first.size) - (getBytesRead(input) - start), TOC_FILE);
   const folds = createArchiveFactCollector(head, queries);
   const pendingEntries = new Map(head.entries.filter(isTableDataEntry).map((entry) => [entry.file, entry]));
@@ -52,7 +52,7 @@ function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpSumma
   if (missing !== undefined) throw new DumpDamaged(`it has no data of ${missing.tag}`);
   // Skip the zero padding up to a full tar record.
   while (yield* waitForMoreInput(input)) input.at = input.bytes.length;
-  return buildArchiveSummaryAndFacts(head, folds, getBytesRead(input));
+  return summarizeArchive(head, folds, getBytesRead(input));
 }
 
 /** Whether an entry has a file with a table's rows. Excludes large objects, whose file names vary by version. */

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createByteReader } from '../../compression/byte-reader.ts';
 import { readTarFiles } from '../../compression/tar.ts';
-import { type ArchiveHead, readArchiveHeaderAndToc, type TocEntry } from '../dumps/archive-toc.ts';
+import { type ArchiveHead, readArchiveHead, type TocEntry } from '../dumps/archive-toc.ts';
 import { INTEGER_BYTES } from '../dumps/fields.ts';
 import { readDecompressedFile } from '../dumps/file-bytes.ts';
 import { requireDataFileName } from '../dumps/folder-dump.ts';
@@ -23,7 +23,7 @@ export async function* convertFolderDumpToCustomFormat(folder: string): AsyncGen
   const names = await readdir(folder);
   if (!names.includes(TOC_FILE)) throw new NotADump(`it is a folder without ${TOC_FILE}`);
   const contents = await readAll(readDecompressedFile(join(folder, TOC_FILE)));
-  const head = runParserOnBuffer((input) => readArchiveHeaderAndToc(input, 'files'), contents);
+  const head = runParserOnBuffer((input) => readArchiveHead(input, 'files'), contents);
   yield convertHeadToCustomFormat(head, contents);
   for (const entry of head.entries.filter(({ hasData }) => hasData)) {
     const streamDataFile = (file: string | null) =>
@@ -60,7 +60,7 @@ export async function* convertTarDumpToCustomFormat(
       const [entry] = waiting;
       if (name === TOC_FILE) {
         const contents = await readAll(bytes);
-        const head = runParserOnBuffer((toc) => readArchiveHeaderAndToc(toc, 'files'), contents);
+        const head = runParserOnBuffer((toc) => readArchiveHead(toc, 'files'), contents);
         waiting = head.entries.filter(({ hasData }) => hasData);
         yield convertHeadToCustomFormat(head, contents);
       } else if (entry !== undefined) {

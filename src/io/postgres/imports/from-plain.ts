@@ -22,12 +22,12 @@ export async function* convertPlainDumpToCustomFormat(
   dumpedAt: Date,
 ): AsyncGenerator<Uint8Array, void> {
   const entries = contents.entries.flatMap(splitLargeObjects);
-  yield encodeArchiveHeaderAndToc({ ...contents, entries }, dumpedAt);
+  yield encodeArchiveHead({ ...contents, entries }, dumpedAt);
   const blocks = entries.flatMap((entry, at) => (entry.hasData ? [{ id: at + 1, kind: entry.kind }] : []));
   let open: (typeof blocks)[number] | undefined;
   for await (const part of parts) {
     if (part.kind === 'rows') yield encodeLengthPrefixedChunk(part.bytes);
-    else if (part.kind === 'statement' && open !== undefined) yield encodeInsertOrLargeObjectData(part.text);
+    else if (part.kind === 'statement' && open !== undefined) yield encodeDataStatement(part.text);
     else if (part.kind === 'comment') {
       const [, prefix, , kind] = ENTRY_HEADER.exec(part.text) ?? [];
       if (kind === undefined) continue;
@@ -47,7 +47,7 @@ const encodeBlockEnd = (tocEntryKind: string): Buffer =>
   ]);
 
 /** Encodes an INSERT, or a statement that fills a large object, as block data. Other statements give no bytes. */
-function encodeInsertOrLargeObjectData(sql: string): Buffer {
+function encodeDataStatement(sql: string): Buffer {
   if (sql.startsWith('INSERT INTO ')) return encodeLengthPrefixedChunk(Buffer.from(sql, 'latin1'));
   const [, call, value = ''] =
     /^SELECT pg_catalog\.(lo_open|lowrite|lo_close)\((?:(?:0, )?'(?:\\x)?(\w*)')?/.exec(sql) ?? [];
@@ -64,7 +64,7 @@ const splitLargeObjects = (entry: PlainEntry): PlainEntry[] =>
       })
     : [entry];
 
-function encodeArchiveHeaderAndToc({ entries, about }: PlainDumpToc, createdAt: Date): Buffer {
+function encodeArchiveHead({ entries, about }: PlainDumpToc, createdAt: Date): Buffer {
   const time = [
     createdAt.getUTCSeconds(),
     createdAt.getUTCMinutes(),

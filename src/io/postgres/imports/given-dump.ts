@@ -29,9 +29,9 @@ export interface VerifiedDumpFile {
 
 /**
  * Reads a dump of one database to its end, in any format of `pg_dump`, also compressed. No server is needed, and none
- * of its SQL runs. Rejects like `readDumpFileSummariesAndFacts`.
+ * of its SQL runs. Rejects like `summarizeDumpFile`.
  */
-export async function readAndVerifyDumpFile(file: string, options: DumpFileOptions): Promise<VerifiedDumpFile> {
+export async function verifyGivenDump(file: string, options: DumpFileOptions): Promise<VerifiedDumpFile> {
   const format = await detectDumpFormat(file, options);
   const streamDumpFileBytes = () => streamDecompressedDump(file, options);
   const plain =

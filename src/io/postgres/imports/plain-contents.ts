@@ -132,7 +132,7 @@ function recordStatement(
     settings.set(name, value.replaceAll('""', '"'));
   } else if (entry === undefined) {
     if (!CLEAN_STATEMENT.test(sql)) throw createUnexpectedSqlError(sql);
-  } else if (!entry.hasData) recordDefinitionOrOwnerStatement(sql, entry);
+  } else if (!entry.hasData) recordEntrySql(sql, entry);
   else if (isCopyStatement(sql) && entry.copy === '') entry.copy = sql;
   else if (!(entry.kind === 'BLOBS' ? LARGE_OBJECT_DATA : /^INSERT INTO /).test(sql) || entry.copy !== '') {
     throw createUnexpectedSqlError(sql);
@@ -141,7 +141,7 @@ function recordStatement(
 
 const LARGE_OBJECT_DATA = /^(?:BEGIN;|COMMIT;|SELECT pg_catalog\.lo(?:_open|write|_close)\()/;
 
-function recordDefinitionOrOwnerStatement(sql: string, entry: PlainEntry): void {
+function recordEntrySql(sql: string, entry: PlainEntry): void {
   // An archive stores the owner in its own field, and takes the name for ALTER … OWNER from the DROP statement.
   const owned = /^ALTER (.*) OWNER TO (?:"(?:[^"]|"")+"|[^\s";']+);\n$/.exec(sql)?.[1];
   if (owned !== undefined) entry.drop = `DROP ${owned.replace(/^TABLE /, `${entry.kind} `)};\n`;

@@ -10,7 +10,7 @@ export interface Promotion {
 }
 
 /** Undefined if the server was not promoted since its start, or if this user or server cannot show that. */
-export async function queryPromotionAndLastReplayTimes(
+export async function queryPromotionTimes(
   source: PostgresSource,
   options: ToolOptions,
 ): Promise<Promotion | undefined> {

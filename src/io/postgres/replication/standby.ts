@@ -86,10 +86,7 @@ export interface IdlePrimary {
   readonly end: string;
 }
 
-export async function queryServerIdAndFlushedWalEnd(
-  connection: Connection,
-  options: ToolOptions,
-): Promise<IdlePrimary> {
+export async function queryIdlePrimary(connection: Connection, options: ToolOptions): Promise<IdlePrimary> {
   const session = await openSession(connection, options);
   try {
     // Asynchronous commits are flushed, and sent to standbys, up to three times `wal_writer_delay` later.

@@ -163,7 +163,7 @@ function listUnrestorableOwnerships(
 /** Lists the dumped database-level settings that the restoring user has no permission to apply. */
 function listUnrestorableSettings({ database, name, owner }: ReplacedDatabase, facts: ServerFacts): LeftOut[] {
   if (facts.superuser || database === undefined) return [];
-  const isPermittedSettingOrOtherStatement = (statement: string): boolean => {
+  const isPermittedStatement = (statement: string): boolean => {
     const setting = parseSettingName(statement);
     const role = parseGrantee(statement);
     if (setting === undefined || (role !== undefined && !facts.roles.has(role))) return true;
@@ -171,7 +171,7 @@ function listUnrestorableSettings({ database, name, owner }: ReplacedDatabase, f
     return !ofOthers && facts.settings.has(setting.toLowerCase());
   };
   return database.statements
-    .filter((statement) => !isPermittedSettingOrOtherStatement(statement))
+    .filter((statement) => !isPermittedStatement(statement))
     .map((statement) => ({
       what: describeDatabaseProperty(statement),
       why: `${facts.user} may not set it`,

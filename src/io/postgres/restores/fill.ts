@@ -140,7 +140,7 @@ export class DatabaseFiller {
     const { accessMethod, isPartitioned } = entry;
     // A partitioned table has no storage, and gets its access method afterwards.
     const placed = isPartitioned === true ? { ...entry, accessMethod: null } : entry;
-    const placement = this.buildTablespaceAndAccessMethodSql(placed);
+    const placement = this.buildPlacementSql(placed);
     const path = this.dependsOnFunction(entry) ? this.buildSearchPathSql() : undefined;
     const create = async (settings: string) => {
       const refusal = await this.attempts.run(`${settings}${entry.sql}`);
@@ -174,7 +174,7 @@ export class DatabaseFiller {
           entry,
           sql: `SELECT lo_create(id) FROM unnest('{${parseLargeObjectIds(entry.sql).join()}}'::oid[]) id`,
         };
-      const sql = `${this.buildTablespaceAndAccessMethodSql(entry)}${entry.sql}`;
+      const sql = `${this.buildPlacementSql(entry)}${entry.sql}`;
       return { entry, sql: this.dependsOnFunction(entry) ? `${path}\n${sql}${EMPTY_PATH}` : sql };
     });
   }
@@ -249,10 +249,7 @@ export class DatabaseFiller {
 
   private async createDeferredObject(entry: TocEntry): Promise<void> {
     const path = FUNCTION_CALLING_KINDS.includes(entry.kind) ? this.buildSearchPathSql() : undefined;
-    const sql =
-      path === undefined
-        ? entry.sql
-        : `${this.buildTablespaceAndAccessMethodSql(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
+    const sql = path === undefined ? entry.sql : `${this.buildPlacementSql(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
     const refusal =
       this.getRefusalIfDependencyOmitted(entry) ??
       (isPresentInEmptyDatabase(entry) ? undefined : await this.attempts.run(sql));
@@ -340,7 +337,7 @@ export class DatabaseFiller {
     this.leftOut.push({ what: title, why, make: getFirstStepHint(entry, code) + sql, ...(required && { required }) });
   }
 
-  private buildTablespaceAndAccessMethodSql(entry: TocEntry): string {
+  private buildPlacementSql(entry: TocEntry): string {
     const { tablespace, accessMethod, kind } = entry;
     if (!['TABLE', 'MATERIALIZED VIEW', 'INDEX', 'CONSTRAINT'].includes(kind)) return '';
     const placement = this.canUseTablespaceElseRecordMove(entry) ? (tablespace ?? '') : '';

@@ -11,7 +11,7 @@ import { openSession } from '../sessions/session.ts';
 import type { Session } from '../sessions/session-port.ts';
 import { LONG_TIMEOUT_SECONDS, PgBackRestFailed, type RepositoryOptions, runPgBackRest } from '../wal/repository.ts';
 import type { DatabaseLogin } from './isolated.ts';
-import { type ServerProcess, startServerOrReturnLogTail } from './process.ts';
+import { type ServerProcess, tryStartServer } from './process.ts';
 import {
   findUnprivilegedUserIfRoot,
   requireServerToolFolder,
@@ -92,7 +92,7 @@ export async function startServerFromPgBackRest(
     if (user.uid !== undefined) await chown(folder, uid, gid);
     const owner = user.uid === undefined ? {} : { uid, gid };
     const settings = { ...SETTINGS, listen_addresses: options.listens ? '127.0.0.1' : '' };
-    const server = await startServerOrReturnLogTail(tools, folder, owner, settings, {
+    const server = await tryStartServer(tools, folder, owner, settings, {
       ...options,
       timeoutMs: LONG_TIMEOUT_SECONDS * 1000,
     });

@@ -20,7 +20,7 @@ export interface ServerProcess {
 const READY_TIMEOUT_MS = 30_000;
 
 /** Starts PostgreSQL with the initialised `folder/data`. If it does not start, resolves to the end of its log. */
-export async function startServerOrReturnLogTail(
+export async function tryStartServer(
   binFolder: string,
   folder: string,
   owner: Owner,
@@ -43,14 +43,14 @@ export async function startServerOrReturnLogTail(
   const supervisor = spawnDetached(argv, { ...owner, cwd: folder, stdio: ['pipe', log.fd, log.fd] });
   // The server must not keep this process running.
   supervisor.unref();
-  const stop = createStopAndCleanupFunction(supervisor, folder, log);
+  const stop = createStopper(supervisor, folder, log);
   if (await waitUntilReady(supervisor, folder, timeoutMs, signal)) return { port, stop };
   const logTail = await readOutputTail(log, 1000);
   await stop();
   return logTail === '' ? `no answer within ${timeoutMs / 1000} s` : logTail;
 }
 
-function createStopAndCleanupFunction(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
+function createStopper(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
   const ended = once(supervisor, 'exit');
   return memoizeFirstCall(async () => {
     supervisor.ref();

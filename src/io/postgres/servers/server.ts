@@ -11,7 +11,7 @@ import {
   requireToolFolder,
   type ToolFolder,
 } from '../tool-folder.ts';
-import { type Owner, type ServerProcess, startServerOrReturnLogTail } from './process.ts';
+import { type Owner, type ServerProcess, tryStartServer } from './process.ts';
 
 /** A temporary PostgreSQL on loopback. It ends with this process at the latest, and deletes its files. */
 export interface ThrowawayPostgres {
@@ -115,7 +115,7 @@ async function launchNewServer(
   const owner = await findUnprivilegedUserIfRoot();
   for (let attempt = 1; ; attempt += 1) {
     const folder = await initDataFolder(binFolder, dir, password, owner);
-    const server = await startServerOrReturnLogTail(binFolder, folder, owner, { ...SETTINGS, ...settings });
+    const server = await tryStartServer(binFolder, folder, owner, { ...SETTINGS, ...settings });
     if (typeof server !== 'string') return { folder, server };
     if (attempt < 3 && server.includes('Address already in use')) continue;
     throw new ThrowawayPostgresFailed(`PostgreSQL of ${binFolder} did not start: ${server}`);

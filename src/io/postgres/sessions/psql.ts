@@ -32,7 +32,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   // Stopping psql destroys its output without ending it, and a query would wait for ever.
   psql.stdout.once('close', () => reader.close());
   const lines = reader[Symbol.asyncIterator]();
-  const sendAndRead = async (...input: (string | Buffer)[]): Promise<string[]> => {
+  const exchange = async (...input: (string | Buffer)[]): Promise<string[]> => {
     for (const part of input) psql.stdin.write(typeof part === 'string' ? encodeRawText(part) : part);
     psql.stdin.write(`\n${SEND_MARK}\n`);
     const response: string[] = [];
@@ -44,11 +44,11 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
     }
   };
   const oneAtATime = pLimit(1);
-  const enqueueQuery = (sql: string): Promise<string[]> => oneAtATime(sendAndRead, sql);
+  const enqueueQuery = (sql: string): Promise<string[]> => oneAtATime(exchange, sql);
   const session: Session = {
     run: async (command) => void (await enqueueQuery(`${command};`)),
     queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseRow),
-    copyIn: async (statement, rows) => void (await oneAtATime(sendAndRead, `${statement};\n`, rows, '\\.')),
+    copyIn: async (statement, rows) => void (await oneAtATime(exchange, `${statement};\n`, rows, '\\.')),
     close: async () => {
       // An idle psql ends with its input. After a signal, `runuser` and `su` wait for two seconds.
       if (oneAtATime.activeCount === 0 && psql.stdin.writable) {

@@ -1,11 +1,6 @@
 import type { QueryFacts } from '../../../core/ports.ts';
 import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
-import {
-  buildSortedRowsAnswer,
-  getNeededColumns,
-  getQueriedColumns,
-  sortBySchemaOrReportTooMany,
-} from '../dumps/fold-facts.ts';
+import { buildSortedRowsAnswer, getNeededColumns, getQueriedColumns, sortAnswers } from '../dumps/fold-facts.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { applySupportedSettings, quoteLiteral } from './session.ts';
 import { type Session } from './session-port.ts';
@@ -46,7 +41,7 @@ export function createFactsQuerier(session: Session): QueryFacts {
       const answers: FactAnswer[] = [];
       const tables = found.filter(({ table }) => table === query.table);
       for (const table of tables) answers.push(await answerFactQueryForTable(session, query, table));
-      facts.push([query.as ?? query.table, sortBySchemaOrReportTooMany(answers)]);
+      facts.push([query.as ?? query.table, sortAnswers(answers)]);
     }
     return Object.fromEntries(facts) satisfies Facts;
   };
@@ -120,9 +115,9 @@ function hasIndexForSkipScan(table: FoundTable, groupByColumns: readonly string[
     table.columns.some((column) => column.name === name && column.notNull),
   );
   const wanted = JSON.stringify([...groupByColumns, maxColumn]);
-  const startsWithGroupAndMaxColumns = (index: readonly (string | null)[]) =>
+  const coversQuery = (index: readonly (string | null)[]) =>
     JSON.stringify(index.slice(0, groupByColumns.length + 1)) === wanted;
-  return areNotNull && isIntegerColumn(table, maxColumn) && (table.indexes ?? []).some(startsWithGroupAndMaxColumns);
+  return areNotNull && isIntegerColumn(table, maxColumn) && (table.indexes ?? []).some(coversQuery);
 }
 
 /** A loose index scan: jumps from key to key, with two look-ups for each. GROUP BY would read every row. */

@@ -1,6 +1,6 @@
-import type { Recovery } from '../../../core/restore/server-steps.ts';
+import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
 import { ArchiveUnusable, type Backrest, type Info, type LogFolder } from './backrest.ts';
-import { findLastCommitAndLatestTime, type SegmentTimes } from './records.ts';
+import { type SegmentTimes, scanTimestamps } from './records.ts';
 import { findContiguousSegmentRuns, formatLsn, parseLsn, parseTimelineHistory, parseTimelineId } from './timelines.ts';
 
 /** A range of restorable times: from the end of a base backup, for as long as the WAL has no gap. */
@@ -27,7 +27,7 @@ export interface Archive {
   /** Each repository that pgBackRest cannot use, with its reason. */
   readonly unusable: readonly string[];
   /** Chooses the base backup and the recovery target that restore the server to a time within a span. */
-  planRecovery(targetEpochMs: number): Promise<Recovery>;
+  planRecovery(targetEpochMs: number): Promise<ServerRecovery>;
 }
 
 interface BaseBackup {
@@ -122,7 +122,7 @@ async function readRepositoryRecoverableSpans(
     name === newest ? newestBytes : backrest.readSegment(folder, paths.get(name) ?? '');
   const spans: RepositorySpan[] = [];
   for (const { names, missing } of findContiguousSegmentRuns(paths.keys(), timelines, newestBytes.length)) {
-    const backups = filterBackupsWithStartAndStopWal(made, new Set(names));
+    const backups = selectBackupsWithWal(made, new Set(names));
     const [first] = backups;
     if (first === undefined) continue;
     const readBackwards = (oldestSegmentName: string) =>
@@ -151,7 +151,7 @@ function findNewestActiveTimeline(
 }
 
 /** Returns the base backups whose first and last WAL segments are in `walSegmentNames`, oldest first. */
-function filterBackupsWithStartAndStopWal(backups: Info['backup'], walSegmentNames: ReadonlySet<string>): BaseBackup[] {
+function selectBackupsWithWal(backups: Info['backup'], walSegmentNames: ReadonlySet<string>): BaseBackup[] {
   return backups
     .flatMap(({ label, archive: { start, stop }, lsn, timestamp }) => {
       if (start === null || stop === null || !walSegmentNames.has(start) || !walSegmentNames.has(stop)) return [];
@@ -167,7 +167,7 @@ async function* readSegmentTimesNewestFirst(
   let next: Buffer | undefined;
   for (const name of segmentNamesNewestFirst) {
     const segment = await readSegmentByName(name);
-    yield findLastCommitAndLatestTime(segment, next);
+    yield scanTimestamps(segment, next);
     next = segment;
   }
 }
@@ -184,7 +184,7 @@ async function findLatestRecoverableTime(
 }
 
 /** A target time works only if the WAL has a later commit. Without one, the target is the last commit's LSN. */
-async function planRecovery(span: RepositorySpan, targetEpochMs: number): Promise<Recovery> {
+async function planRecovery(span: RepositorySpan, targetEpochMs: number): Promise<ServerRecovery> {
   const backup = span.backups.findLast(({ from }) => from <= targetEpochMs);
   if (backup === undefined) throw new RangeError(`${targetEpochMs} is before the first base backup`);
   const start = {

@@ -22,7 +22,7 @@ export const isWalSegment = (bytes: Buffer): boolean =>
   bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
 
 /** Scans a WAL segment for timestamps. A record that continues in the next segment needs that segment too. */
-export function findLastCommitAndLatestTime(segment: Buffer, nextSegment?: Buffer): SegmentTimes {
+export function scanTimestamps(segment: Buffer, nextSegment?: Buffer): SegmentTimes {
   let commit: SegmentTimes['commit'];
   let latest: number | undefined;
   for (const { lsn, start } of listRecords(segment, nextSegment)) {

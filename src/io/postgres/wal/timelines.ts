@@ -1,13 +1,13 @@
 /** WAL segment names and positions. A segment's name is its timeline and its number, in 24 hexadecimal digits. */
 
 /** A timeline, and the LSN at which it branched off its parent. */
-export interface Timeline {
+export interface WalTimeline {
   readonly id: number;
   readonly lsn: number;
 }
 
 /** Consecutive WAL segments without a gap. */
-export interface Run {
+export interface SegmentRun {
   readonly names: readonly string[];
   /** The missing segment that ends the run, if the archive has later ones. */
   readonly missing?: string;
@@ -26,7 +26,7 @@ export function parseLsn(text: string): number {
 }
 
 /** Returns timeline `id` and its ancestors, oldest first. Each history line has an ancestor and its branch LSN. */
-export function parseTimelineHistory(id: number, historyFileText: string): Timeline[] {
+export function parseTimelineHistory(id: number, historyFileText: string): WalTimeline[] {
   const lines = [...historyFileText.matchAll(/^(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
   const starts = [0, ...lines.map(([, , lsn = '']) => parseLsn(lsn))];
   return [...lines.map(([, parent]) => Number(parent)), id].map((each, at) => ({ id: each, lsn: starts[at] ?? 0 }));
@@ -35,9 +35,9 @@ export function parseTimelineHistory(id: number, historyFileText: string): Timel
 /** The files that a recovery along `timelines` reads, oldest first. Those of abandoned branches are left out. */
 export function findContiguousSegmentRuns(
   walSegmentNames: Iterable<string>,
-  timelines: readonly Timeline[],
+  timelines: readonly WalTimeline[],
   segmentBytes: number,
-): Run[] {
+): SegmentRun[] {
   const perFolder = HIGH / segmentBytes;
   const parseSegmentNumber = (name: string): number =>
     Number.parseInt(name.slice(8, 16), 16) * perFolder + Number.parseInt(name.slice(16), 16);

@@ -26,17 +26,17 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
   return (bytes, layout) => {
     const { items } = layout;
     const getItemEnd = (itemIndex: number) => items[itemIndex + 1] ?? 0;
-    const assertListRootAndCountItems = (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => {
+    const countVerifiedItems = (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => {
       const count = readItemOffsets(bytes, items[itemIndex] ?? 0, getItemEnd(itemIndex), scratch);
       assertHeaderFieldEqualsHash(bytes, layout, headerFieldIndex, computeRoot(bytes, scratch, count), fieldLabel);
       return count;
     };
-    const transactions = assertListRootAndCountItems(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
+    const transactions = countVerifiedItems(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
     const ommers = items[OMMERS] ?? 0;
     const ommersHash =
       getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
     assertHeaderFieldEqualsHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
-    const known = checkWithdrawals(bytes, layout, assertListRootAndCountItems);
+    const known = checkWithdrawals(bytes, layout, countVerifiedItems);
     return { transactions, unchecked: layout.itemCount - known };
   };
 }
@@ -45,13 +45,13 @@ export function createBodyAgainstHeaderChecker(keccak: Keccak): CheckBody {
 function checkWithdrawals(
   bytes: Uint8Array,
   { items, itemCount, fieldCount }: BlockLayout,
-  assertListRootAndCountItems: (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => number,
+  countVerifiedItems: (itemIndex: number, headerFieldIndex: number, fieldLabel: string) => number,
 ): number {
   if (fieldCount <= FIELD.withdrawalsRoot) return WITHDRAWALS;
   const start = items[WITHDRAWALS];
   if (itemCount <= WITHDRAWALS || start === undefined) throw new BlockDamaged('its withdrawals are missing');
   if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
-  assertListRootAndCountItems(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
+  countVerifiedItems(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
   return WITHDRAWALS + 1;
 }
 

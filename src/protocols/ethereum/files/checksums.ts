@@ -55,14 +55,14 @@ export function withSha256(source: AsyncIterable<Uint8Array>): {
 } {
   const hash = createHash('sha256');
   let sum: string | undefined;
-  async function* streamAndHashChunks(): AsyncGenerator<Uint8Array> {
+  async function* streamHashed(): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
       hash.update(chunk);
       yield chunk;
     }
     sum = hash.digest('hex');
   }
-  return { bytes: streamAndHashChunks(), sha256: () => sum };
+  return { bytes: streamHashed(), sha256: () => sum };
 }
 
 /**

@@ -103,7 +103,7 @@ function createEraRecordVerifier(keccak: Keccak) {
     return header;
   }
 
-  function decodeAndStoreHeader(record: StoreRecord): void {
+  function acceptHeader(record: StoreRecord): void {
     const bytes = decompressSnappyFramedRecord(record);
     if (bytes.length > MAX_BLOCK_BYTES)
       throw createDamageError(
@@ -195,7 +195,7 @@ function createEraRecordVerifier(keccak: Keccak) {
   }
 
   function dispatchRecord(record: StoreRecord): Uint8Array | undefined {
-    if (record.type === TYPE.header) decodeAndStoreHeader(record);
+    if (record.type === TYPE.header) acceptHeader(record);
     else if (record.type === TYPE.body) return assembleBlockFromBodyRecord(record);
     else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) verifyReceiptsRoot(record);
     else if (record.type === TYPE.difficulty) verifyTotalDifficulty(record);

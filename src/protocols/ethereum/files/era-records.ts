@@ -43,7 +43,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
   }
 
   /** Reads to the end, and returns whether all expected records, including the index, are present. */
-  async function readToEndAndCheckCompleteness(): Promise<boolean> {
+  async function readRemainingRecords(): Promise<boolean> {
     try {
       while (await input.hasMore()) await readKnownRecord();
     } catch (error) {
@@ -74,7 +74,7 @@ export function createEraRecordReader(input: ByteReader, file: string) {
       if (firstUnknownRecord === undefined) return undefined;
       const { at, type, reserved } = firstUnknownRecord;
       const what = `a record of type ${formatRecordType(type)}${reserved === 0 ? '' : ` with ${formatRecordType(reserved)} in its unused part`}`;
-      const complete = await readToEndAndCheckCompleteness();
+      const complete = await readRemainingRecords();
       if (!complete && getRecordCountForType(TYPE.header) > 0 && getRecordCountForType(TYPE.body) > 0) {
         return new ChainFileDamaged(`byte ${at}: ${what}, which era1 and ere do not have`);
       }

@@ -38,7 +38,7 @@ const HEAD_BYTES = 512;
  * Yields the block streams and checksum lists in a file. Detects compression and format by content, not by name.
  * Damaged input yields a part whose `blocks` throw. Rejects with `OtherForm` or `TarEntryRefused`.
  */
-export async function* readBlockStreamsAndChecksumLists(
+export async function* readFileParts(
   stored: AsyncIterable<Uint8Array>,
   name: string,
   keccak: Keccak,
@@ -173,7 +173,7 @@ async function* prependItem<T>(first: IteratorResult<T, void>, rest: AsyncGenera
  */
 export async function tryReadChecksumFile({ name, paths }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
   for (const path of paths) await assertReadable(path, name);
-  for await (const part of readBlockStreamsAndChecksumLists(
+  for await (const part of readFileParts(
     concatStreams(paths.map((path) => streamRawFileBytes(path, () => {}))),
     name,
     keccak,

@@ -3,9 +3,9 @@ import { ArchiveDamaged } from '../../../io/compression/tar.ts';
 import { streamRawFileBytes } from '../../../io/decompressed-file.ts';
 import { createBlockVerifier } from '../blocks/verify-blocks.ts';
 import type { ChainFileReport } from '../report.ts';
-import { feedVerifierAndCountBytes, type VerifyFileOptions } from '../verify-file.ts';
+import { feedVerifier, type VerifyFileOptions } from '../verify-file.ts';
 import { type Checksums, findChecksumProblems, type HashedFile, withSha256 } from './checksums.ts';
-import { concatStreams, type InputFile, readBlockStreamsAndChecksumLists } from './parts.ts';
+import { concatStreams, type InputFile, readFileParts } from './parts.ts';
 
 export interface InputFileOptions extends VerifyFileOptions {
   /** Whether the reports need the file's SHA-256. */
@@ -32,14 +32,14 @@ export async function verifyInputFile(
     first !== undefined && stored.length === 1
       ? first
       : withOptionalHash(concatStreams(stored.map(({ bytes }) => bytes)));
-  for await (const part of readBlockStreamsAndChecksumLists(joined.bytes, inputName, keccak)) {
+  for await (const part of readFileParts(joined.bytes, inputName, keccak)) {
     if ('sums' in part) {
       lists.push(part);
       continue;
     }
     const seals = newSeals?.();
     const verifier = createBlockVerifier(keccak, rule, seals?.readBlock);
-    const bytes = await feedVerifierAndCountBytes(part.blocks, verifier);
+    const bytes = await feedVerifier(part.blocks, verifier);
     const { name, compression } = part;
     if (verifier.getFirstProblem() !== undefined) damaged += 1;
     if (damaged > MAX_DAMAGED_TAR_FILES)

@@ -104,7 +104,7 @@ async function findAgreedBlockInDoublingSteps(
 async function createValidatorPoll(props: AgreementProps, lowestBlockNumber: number): Promise<Poll> {
   const { validators, rule, monitor } = props;
   const needed = rule === 'all' ? validators.length : rule;
-  const excluded = new Map<string, Answer>(await findSilentOrOtherChainValidators(props));
+  const excluded = new Map<string, Answer>(await findUnusableValidators(props));
   const last = new Map<string, Answer>(excluded);
   let rounds = 1;
   let refused = Number.POSITIVE_INFINITY;
@@ -134,7 +134,7 @@ async function createValidatorPoll(props: AgreementProps, lowestBlockNumber: num
 }
 
 /** Validators that are on another chain or did not answer. */
-async function findSilentOrOtherChainValidators(props: AgreementProps): Promise<[string, Answer][]> {
+async function findUnusableValidators(props: AgreementProps): Promise<[string, Answer][]> {
   const [hash] = await props.monitor.fetchHashes([0], props.signal);
   // A pruned monitor node has no block 0 to compare, so no validator is excluded here; later blocks are compared.
   if (hash === undefined) return [];

@@ -16,7 +16,7 @@ const CATCH_UP_PAUSES = [0, 1, 2] as const;
  * the pauses, so neither a growing chain nor an idle one shows a backlog. Blocks excluded on purpose do not count
  * either: `confirmations`, and those not yet `finalized` while finality advances.
  */
-export async function findAgreedEndAndBacklog(
+export async function agreeWithBacklog(
   source: ChainSource,
   lowest: number,
   highest: number,

@@ -34,7 +34,7 @@ export function buildManualRestoreSteps(restore: ManualRestore): Command[] {
     init === undefined
       ? []
       : [{ run: formatShellLine(init(paths), restore), why: 'create an empty chain with the same genesis' }];
-  const steps = files.flatMap((file) => buildFetchVerifyAndImportSteps(file, restore));
+  const steps = files.flatMap((file) => buildFileImportSteps(file, restore));
   const mkdirSteps = steps.some(({ run }) => run.startsWith('rm '))
     ? [{ run: formatShellLine(['mkdir', '-p', restore.work]), why: 'create a folder for one file at a time' }]
     : [];
@@ -47,7 +47,7 @@ export function buildManualRestoreSteps(restore: ManualRestore): Command[] {
   return [...initSteps, ...mkdirSteps, ...steps, ...rules];
 }
 
-function buildFetchVerifyAndImportSteps(planned: PlannedChainFile, restore: ManualRestore): Command[] {
+function buildFileImportSteps(planned: PlannedChainFile, restore: ManualRestore): Command[] {
   const { client, paths, work, getObjectLocation } = restore;
   const { file, start, end } = planned;
   const at = getObjectLocation(planned.key);

@@ -28,15 +28,15 @@ export function listStartSteps(input: StartInput): StartSteps {
     const steps = isQuorumWithoutConsensusEngine(input.client, input.genesis) ? raft : sealing;
     return { join: steps.join, network: [...listSaveSteps(input), ...steps.network, LATE_NODE_STEP] };
   }
-  const listBftAndRaftAlternatives = (part: keyof StartSteps): Command[] => [
+  const listAlternatives = (part: keyof StartSteps): Command[] => [
     createCommentOnlyStep('With IBFT, QBFT or Clique', 'the genesis names one of them'),
     ...sealing[part],
     createCommentOnlyStep('With Raft, instead', 'the genesis names no consensus'),
     ...raft[part],
   ];
   return {
-    join: listBftAndRaftAlternatives('join'),
-    network: [...listSaveSteps(input), ...listBftAndRaftAlternatives('network'), LATE_NODE_STEP],
+    join: listAlternatives('join'),
+    network: [...listSaveSteps(input), ...listAlternatives('network'), LATE_NODE_STEP],
   };
 }
 

@@ -41,7 +41,7 @@ const ZERO_ADDRESS = `0x${'00'.repeat(ADDRESS_BYTES)}`;
 const NONE: BlockSeals = { protocol: 'none', listed: [], proposer: '', signers: [] };
 
 /** Reads the header at `layout` and recovers its signers. Throws `RlpInvalid` if a list in extra data is damaged. */
-export function readSealsAndRecoverSigners(
+export function readHeaderSeals(
   bytes: Uint8Array,
   layout: BlockLayout,
   isClique: boolean,
@@ -55,9 +55,9 @@ export function readSealsAndRecoverSigners(
     : readBftSeals(bytes, layout, form, tools);
 }
 
-/** Reads the validators that a header lists, without the cost of its seals. Throws as `readSealsAndRecoverSigners` does. */
+/** Reads the validators that a header lists, without the cost of its seals. Throws as `readHeaderSeals` does. */
 export const readListedValidators = (bytes: Uint8Array, layout: BlockLayout, isClique: boolean): readonly string[] =>
-  readSealsAndRecoverSigners(bytes, layout, isClique, NO_RECOVERY).listed;
+  readHeaderSeals(bytes, layout, isClique, NO_RECOVERY).listed;
 
 const NO_RECOVERY: SealTools = { keccak: () => EMPTY_BYTES, recoverSigner: () => undefined };
 

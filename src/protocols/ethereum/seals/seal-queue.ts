@@ -1,5 +1,5 @@
 import { createEmptyBlockLayout, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
-import { type BlockSeals, readSealsAndRecoverSigners, type SealTools } from './read-seals.ts';
+import { type BlockSeals, readHeaderSeals, type SealTools } from './read-seals.ts';
 import { createSpareThreads, JOBS_PER_THREAD, type SpareThreadOptions, type ThreadJob } from './spare-threads.ts';
 
 /**
@@ -34,7 +34,7 @@ export function readSealsOfHeaders({ headers, isClique }: SealTask, tools: SealT
   const layout = createEmptyBlockLayout();
   return headers.map((header) => {
     parseHeaderOffsetsIntoLayout(header, 0, header.length, layout);
-    return readSealsAndRecoverSigners(header, layout, isClique, tools);
+    return readHeaderSeals(header, layout, isClique, tools);
   });
 }
 

@@ -7,19 +7,14 @@ import { describeSharedKeyRisk, type Risk } from '../health/risks.ts';
 import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { findMissingSubscriptions, joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
-import { listOwnedAndWatchedAddresses } from '../wallet.ts';
-import {
-  copyNodeConfigWithEndpoint,
-  formatStandbyName,
-  readHandshakeAddresses,
-  readPauseFlagsAndHeight,
-} from './other-nodes.ts';
+import { listWalletAddresses } from '../wallet.ts';
+import { copyNodeConfigWithEndpoint, formatStandbyName, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import {
   describeForkOrLagRemedy,
   findMissingAddresses,
   findStandbyOnlyMinerKeyRisk,
   getWarningIfPausingStandbyStallsChain,
-  listAutoCombineAndEncryptionRisks,
+  listKeyCopyRisks,
   type StandbyPair,
 } from './sync-standby.ts';
 import { findOwnAddressUsedByOtherActiveNode } from './twin.ts';
@@ -38,10 +33,8 @@ export const standbyCheck: NodeCheck<MultiChainNode> = {
     const from = await createWalletRpc(node, ports);
     const to = await createWalletRpc(copyNodeConfigWithEndpoint(node, name, node.standby), ports);
     const pair = { node, from, to };
-    const { isPaused, isFrozen } = await readPauseFlagsAndHeight(to);
-    const risks = isPaused
-      ? [await findStandbyOnlyMinerKeyRisk(pair), ...(await listAutoCombineAndEncryptionRisks(pair))]
-      : [];
+    const { isPaused, isFrozen } = await readNodeState(to);
+    const risks = isPaused ? [await findStandbyOnlyMinerKeyRisk(pair), ...(await listKeyCopyRisks(pair))] : [];
     return [
       ...(isUnencryptedRemoteUrl(node.standby.rpc) ? [reportUnencryptedRpc(name, node.standby.rpc)] : []),
       await checkExactlyOnePaused(pair, isPaused),
@@ -58,7 +51,7 @@ export const twinCheck: NodeCheck<MultiChainNode> = {
   title: 'MultiChain keys in one node',
   run: async (node, ports) => {
     const rpc = await createWalletRpc(node, ports);
-    const owned = [...(await listOwnedAndWatchedAddresses(rpc)).values()]
+    const owned = [...(await listWalletAddresses(rpc)).values()]
       .filter(({ ismine }) => ismine)
       .map(({ address }) => address);
     const twin = await findOwnAddressUsedByOtherActiveNode(
@@ -81,7 +74,7 @@ const reportUnencryptedRpc = (standby: string, rpc: string): CheckFinding => ({
 
 async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Promise<CheckFinding> {
   const { node, from } = pair;
-  const { isPaused: isNodePaused } = await readPauseFlagsAndHeight(from);
+  const { isPaused: isNodePaused } = await readNodeState(from);
   const { name, blockchain } = node;
   const standby = formatStandbyName(node);
   if (!isPaused && !isNodePaused) {

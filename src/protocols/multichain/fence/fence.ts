@@ -8,14 +8,14 @@ import type { NodePorts } from '../../fetched.ts';
 import { WrongChainName } from '../errors.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { callRpcForAddressGroups, listOwnedAndWatchedAddresses } from '../wallet.ts';
-import { readNodeAndStandbyPauseStates } from './holders.ts';
+import { callRpcForAddressGroups, listWalletAddresses } from '../wallet.ts';
+import { readPauseStates } from './holders.ts';
 import {
   copyNodeConfigWithEndpoint,
   formatStandbyName,
   type Handshakes,
   readHandshakeAddresses,
-  readPauseFlagsAndHeight,
+  readNodeState,
 } from './other-nodes.ts';
 import type { OtherNodeConfig } from './schema.ts';
 
@@ -33,7 +33,7 @@ const RPC_TIMEOUT_MS = 10_000;
  * addresses may send. Peers drop their connection to a dead node after a minute.
  */
 export const multichainFence: NodeFence<MultiChainNode> = {
-  listKeyHolders: readNodeAndStandbyPauseStates,
+  listKeyHolders: readPauseStates,
   inspect: async (node, old, ports) => {
     const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
     const own = await readHandshakeAddresses(rpc);
@@ -71,7 +71,7 @@ export const multichainFence: NodeFence<MultiChainNode> = {
     // The node at the old address may be the old node itself, which must not be paused.
     if (old.at === node.rpc || (await readHandshakeAddresses(rpc)).identity !== old.identity) return undefined;
     await rpc.callOnce('pause', ['mining']);
-    if (!(await readPauseFlagsAndHeight(rpc)).isPaused) return undefined;
+    if (!(await readNodeState(rpc)).isPaused) return undefined;
     return `the new node has the old one’s key already, so its mining is paused until the restore is done`;
   },
 };
@@ -94,7 +94,7 @@ async function checkStandbyIsPaused(node: MultiChainNode, ports: NodePorts): Pro
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
   const name = formatStandbyName(node);
   try {
-    const { isPaused } = await readPauseFlagsAndHeight(
+    const { isPaused } = await readNodeState(
       await createWalletRpc(copyNodeConfigWithEndpoint(node, name, node.standby), ports, RPC_TIMEOUT_MS),
     );
     return [
@@ -197,9 +197,9 @@ async function checkNodeRunsWithOldKey(
   try {
     // Probe once, without retries: the node is expected to be gone.
     await otherRpc.callOnce('getinfo', []);
-    const has = (await listOwnedAndWatchedAddresses(otherRpc)).get(old.identity)?.ismine === true;
+    const has = (await listWalletAddresses(otherRpc)).get(old.identity)?.ismine === true;
     if (!has) return { state: 'gone', text: `the node at ${at} does not have the old one’s key` };
-    return at === node.standby?.rpc && (await readPauseFlagsAndHeight(otherRpc)).isPaused
+    return at === node.standby?.rpc && (await readNodeState(otherRpc)).isPaused
       ? { state: 'silenced', text: `${formatStandbyName(node)} is paused` }
       : { state: 'active', text: `the node at ${at} runs, and has the key of ${old.identity}` };
   } catch (error) {
@@ -311,14 +311,14 @@ async function checkOldNodeCanSend(
   otherRpc: WalletRpc,
   rpc: WalletRpc,
 ): Promise<FenceObservation> {
-  const { isPaused } = await readPauseFlagsAndHeight(otherRpc);
-  const listed = await listOwnedAndWatchedAddresses(otherRpc);
+  const { isPaused } = await readNodeState(otherRpc);
+  const listed = await listWalletAddresses(otherRpc);
   if (listed.get(old.identity)?.ismine !== true) {
     return { state: 'gone', text: `the node at the old one’s address, ${old.at}, does not have its key` };
   }
   if (!isPaused) return { state: 'active', text: `the old node runs at ${old.at}, and is not paused` };
   const own = [...listed.values()].flatMap(({ address, ismine }) => (ismine ? [address] : []));
-  const { height } = await readPauseFlagsAndHeight(rpc);
+  const { height } = await readNodeState(rpc);
   const all = (await callRpcForAddressGroups(rpc, 'listpermissions', own, z.array(Permission))).flat();
   const sending = all.filter(
     ({ type, startblock, endblock }) => SEND_PERMISSIONS.has(type) && startblock <= height && height < endblock,

@@ -32,7 +32,7 @@ export interface NodeState {
   readonly height: number;
 }
 
-export async function readPauseFlagsAndHeight(rpc: WalletRpc): Promise<NodeState> {
+export async function readNodeState(rpc: WalletRpc): Promise<NodeState> {
   const { blocks, incomingpaused, miningpaused } = await rpc.call('getinfo', [], Info);
   return { isPaused: miningpaused, isFrozen: incomingpaused, height: blocks };
 }

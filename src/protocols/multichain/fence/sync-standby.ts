@@ -12,7 +12,7 @@ import {
 import { ChainParameters } from '../document.ts';
 import { KeyOfOtherAddress, OtherChain } from '../errors.ts';
 import { describeUnencryptedTargetWalletRisk, formatRisk, type Risk } from '../health/risks.ts';
-import { importMissingEntriesAndRescan, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
+import { importMissingEntries, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
 import { parseMultisigScript } from '../multisig.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
@@ -21,16 +21,11 @@ import {
   listSubscribedStreamsAndAssets,
   subscribeToKnownMissingEntities,
 } from '../subscriptions.ts';
-import { type ListedAddress, listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { type ListedAddress, listWalletAddresses } from '../wallet.ts';
 import { isEncrypted, readWalletInfoUnlessDamaged, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
 import { SyncStandbyJson } from './json.ts';
-import {
-  copyNodeConfigWithEndpoint,
-  formatStandbyName,
-  isAutoCombineEnabled,
-  readPauseFlagsAndHeight,
-} from './other-nodes.ts';
+import { copyNodeConfigWithEndpoint, formatStandbyName, isAutoCombineEnabled, readNodeState } from './other-nodes.ts';
 
 /** The node and its standby. */
 export interface StandbyPair {
@@ -47,7 +42,7 @@ export const syncStandby: LedgerCommand<MultiChainNode> = {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);
     const standby = copyNodeConfigWithEndpoint(node, formatStandbyName(node), node.standby);
     const to = await createWalletRpc(standby, ports, RESCAN_TIMEOUT_MS);
-    const { isPaused, isFrozen } = await readPauseFlagsAndHeight(to);
+    const { isPaused, isFrozen } = await readNodeState(to);
     const from = await createWalletRpc(node, ports);
     if (!isPaused)
       throw new StandbyActive(
@@ -73,7 +68,7 @@ async function copyToStandby(
   const { node, from, to } = pair;
   const standby = formatStandbyName(node);
   await assertStandbyCaughtUp(pair, ports);
-  const warnings = (await listAutoCombineAndEncryptionRisks(pair)).map(formatRisk);
+  const warnings = (await listKeyCopyRisks(pair)).map(formatRisk);
   for (const warning of warnings) ports.warn(warning);
   const { all, keys, others } = await withUnlockedWallet(node, from, ports, () =>
     copyMissingAddressesToStandby(pair, format),
@@ -115,8 +110,8 @@ export const describeForkOrLagRemedy = ({ state }: HeightComparison): string =>
  * `mining-diversity` counts every address that may mine, even one that never does. Undefined if there are none.
  */
 export async function findStandbyOnlyMinerKeyRisk({ node, from, to }: StandbyPair): Promise<Risk | undefined> {
-  const ofNode = await listOwnedAndWatchedAddresses(from);
-  const ofStandby = await listOwnedAndWatchedAddresses(to);
+  const ofNode = await listWalletAddresses(from);
+  const ofStandby = await listWalletAddresses(to);
   const miners = await listAddressesWithMinePermission(from);
   const owned = miners.filter(
     (address) => ofStandby.get(address)?.ismine === true && ofNode.get(address)?.ismine !== true,
@@ -131,7 +126,7 @@ export async function findStandbyOnlyMinerKeyRisk({ node, from, to }: StandbyPai
 
 /** Returns advice to put before a remedy that pauses the standby, or an empty string if pausing is safe. */
 export async function getWarningIfPausingStandbyStallsChain(pair: StandbyPair): Promise<string> {
-  if ((await readPauseFlagsAndHeight(pair.from)).isPaused) {
+  if ((await readNodeState(pair.from)).isPaused) {
     return `Do not pause the standby yet: ${pair.node.name} is paused, so the chain would stop. If the standby has taken over, swap the two in the config. Otherwise, when ${pair.node.name} has every block, do the following and then resume its mining: `;
   }
   const risk = await findStandbyOnlyMinerKeyRisk(pair);
@@ -141,7 +136,7 @@ export async function getWarningIfPausingStandbyStallsChain(pair: StandbyPair): 
 /**
  * Lists the risks of copying keys to the standby: it may send transactions by itself, or store the keys unencrypted.
  */
-export async function listAutoCombineAndEncryptionRisks({ node, from, to }: StandbyPair): Promise<Risk[]> {
+export async function listKeyCopyRisks({ node, from, to }: StandbyPair): Promise<Risk[]> {
   const standby = formatStandbyName(node);
   const losesEncryption =
     isEncrypted(await readWalletInfoUnlessDamaged(from)) && !isEncrypted(await readWalletInfoUnlessDamaged(to));
@@ -167,7 +162,7 @@ async function copyMissingAddressesToStandby(
   let { all, missing } = await findMissingAddresses(from, to);
   for (let round = 0; round < MAX_COPY_ROUNDS; round += 1) {
     // Import even if nothing is missing: an interrupted copy may still need its rescan.
-    const { keys, others } = await importMissingEntriesAndRescan(
+    const { keys, others } = await importMissingEntries(
       standby,
       to,
       await exportWalletEntries(node.name, from, missing, format),
@@ -188,8 +183,8 @@ export async function findMissingAddresses(
   sourceRpc: WalletRpc,
   standbyRpc: WalletRpc,
 ): Promise<{ readonly all: number; readonly missing: readonly ListedAddress[] }> {
-  const master = await listOwnedAndWatchedAddresses(sourceRpc);
-  const onStandby = await listOwnedAndWatchedAddresses(standbyRpc);
+  const master = await listWalletAddresses(sourceRpc);
+  const onStandby = await listWalletAddresses(standbyRpc);
   const missing = [...master.values()].filter(({ address, ismine, hex }) => {
     const known = onStandby.get(address);
     return known === undefined || (ismine && !known.ismine) || (hex !== undefined && known.hex === undefined);

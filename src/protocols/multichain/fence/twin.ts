@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { createWalletRpc, type MultiChainRpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { type Handshakes, readHandshakeAddresses, readPauseFlagsAndHeight } from './other-nodes.ts';
+import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import type { OtherNodeConfig } from './schema.ts';
 
 export type TwinNode = MultiChainRpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
@@ -21,15 +21,15 @@ export async function findOwnAddressUsedByOtherActiveNode(
   ports: NodePorts,
 ): Promise<string | undefined> {
   const twins = peers.filter((address) => address !== undefined && ownedAddresses.has(address));
-  const standby = twins.length === 0 ? undefined : await tryReadIdentityAndPauseState(node, node.standby, ports);
+  const standby = twins.length === 0 ? undefined : await tryReadPeerState(node, node.standby, ports);
   const [twin] = twins.filter((address) => standby?.isPaused !== true || address !== standby.identity);
   if (twin !== undefined) return twin;
-  const old = await tryReadIdentityAndPauseState(node, node.replaces, ports);
+  const old = await tryReadPeerState(node, node.replaces, ports);
   return old !== undefined && !old.isPaused && ownedAddresses.has(old.identity) ? old.identity : undefined;
 }
 
 /** Returns undefined if the config has no such node, or the node is unreachable. */
-async function tryReadIdentityAndPauseState(
+async function tryReadPeerState(
   node: MultiChainRpcNode,
   other: OtherNodeConfig | undefined,
   ports: NodePorts,
@@ -41,7 +41,7 @@ async function tryReadIdentityAndPauseState(
     await rpc.callOnce('getblockcount', []);
     return {
       identity: (await readHandshakeAddresses(rpc)).identity,
-      isPaused: (await readPauseFlagsAndHeight(rpc)).isPaused,
+      isPaused: (await readNodeState(rpc)).isPaused,
     };
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;

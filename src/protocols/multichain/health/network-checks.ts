@@ -3,11 +3,11 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { NodePorts } from '../../fetched.ts';
 import type { NodeCheck } from '../../ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
-import { copyNodeConfigWithEndpoint, readHandshakeAddresses, readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
+import { copyNodeConfigWithEndpoint, readHandshakeAddresses, readNodeState } from '../fence/other-nodes.ts';
 import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { findOffChainStreams, joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
-import { listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { listWalletAddresses } from '../wallet.ts';
 import { readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
 import { describeBackupStopsMinerRisk, describeNoPeer } from './risks.ts';
 
@@ -62,8 +62,8 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
     const rpc = await createWalletRpc(node, ports);
     // `getinfo` fails on a damaged wallet, which `walletCheck` already reports.
     if ((await readWalletInfoUnlessDamaged(rpc)) === undefined) return [];
-    const { isPaused, isFrozen } = await readPauseFlagsAndHeight(rpc);
-    const listed = await listOwnedAndWatchedAddresses(rpc);
+    const { isPaused, isFrozen } = await readNodeState(rpc);
+    const listed = await listWalletAddresses(rpc);
     const miners = await listAddressesWithMinePermission(rpc);
     const ownedMiners = miners.filter((address) => listed.get(address)?.ismine === true);
     // With a standby, one of the two nodes must be paused. `standbyCheck` covers that case.

@@ -5,13 +5,13 @@ import {
   compareChainsWaitingForCatchUp,
   describeChainComparison,
   listAddressesWithMinePermission,
-  pollUntilAcceptedOrReturnLast,
+  pollBriefly,
   readTip,
   selectMiners,
 } from '../chain.ts';
 import { ChainParameters, type KeysDocument } from '../document.ts';
 import { KeysOfOtherNode, OtherChain, WalletLocked } from '../errors.ts';
-import { copyNodeConfigWithEndpoint, formatStandbyName, readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
+import { copyNodeConfigWithEndpoint, formatStandbyName, readNodeState } from '../fence/other-nodes.ts';
 import {
   describeBackupStopsMinerRisk,
   describeUnencryptedTargetWalletRisk,
@@ -83,11 +83,7 @@ async function assertNodeHasSetBlockUnlessLost(
 ): Promise<string[]> {
   const isGivenUp = node.lostBlock === lastBlock.hash;
   const checkSetBlockOnChain = () => checkBlockOnActiveChain(rpc, lastBlock);
-  const blockStatus = await pollUntilAcceptedOrReturnLast(
-    signal,
-    checkSetBlockOnChain,
-    (found) => found === 'present' || isGivenUp,
-  );
+  const blockStatus = await pollBriefly(signal, checkSetBlockOnChain, (found) => found === 'present' || isGivenUp);
   if (blockStatus === 'present') return [];
   if (isGivenUp) return [`it lacks block ${lastBlock.height} of the backup`];
   const found = blockStatus === 'forked' ? blockStatus : (await readTip(rpc)).height;
@@ -105,12 +101,12 @@ async function checkPeerHeights(node: MultiChainNode, rpc: WalletRpc, { signal }
   if (peers.length === 0) return ['it has no peer'];
   const otherHeight = Math.max(...peers.flatMap((peer) => [peer.startingheight, peer.synced_headers]));
   const readHeight = async () => (await readTip(rpc)).height;
-  const height = await pollUntilAcceptedOrReturnLast(signal, readHeight, (found) => found >= otherHeight);
+  const height = await pollBriefly(signal, readHeight, (found) => found >= otherHeight);
   if (height < otherHeight) {
     const comparison = describeChainComparison(node.name, 'one of its peers', { state: 'behind', height, otherHeight });
     throw new SurvivorAhead(comparison, node.blockchain);
   }
-  return (await readPauseFlagsAndHeight(rpc)).isFrozen ? ['it accepts no blocks while `incoming` is paused'] : [];
+  return (await readNodeState(rpc)).isFrozen ? ['it accepts no blocks while `incoming` is paused'] : [];
 }
 
 /** Short, because a running node responds immediately. */

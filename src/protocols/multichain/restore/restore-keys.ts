@@ -2,8 +2,8 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';
-import { readPauseFlagsAndHeight } from '../fence/other-nodes.ts';
-import { importMissingEntriesAndRescan, RESCAN_TIMEOUT_MS } from '../import.ts';
+import { readNodeState } from '../fence/other-nodes.ts';
+import { importMissingEntries, RESCAN_TIMEOUT_MS } from '../import.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import {
@@ -32,7 +32,7 @@ export async function restoreKeys(
   // Pause first: a node that gets the only miner's key starts mining immediately, even without peers.
   if (canMine && chainWarnings.length > 0) await rpc.callOnce('pause', ['mining']);
   const { keys, others, size } = await withUnlockedWallet(node, rpc, ports, () =>
-    importMissingEntriesAndRescan(node.name, rpc, set),
+    importMissingEntries(node.name, rpc, set),
   );
   const { known: added, unknown } = await subscribeToKnownMissingEntities(rpc, set);
   const known = set.keys.length + set.watchOnly.length + set.scripts.length;
@@ -71,7 +71,7 @@ async function fetchResumeAdvice(
   rpc: WalletRpc,
   chainWarnings: readonly string[],
 ): Promise<Record<string, string>> {
-  const { isPaused, isFrozen } = await readPauseFlagsAndHeight(rpc);
+  const { isPaused, isFrozen } = await readNodeState(rpc);
   const cli = `multichain-cli ${blockchain}`;
   const resume = `\`${cli} resume mining\`, and remove \`paused\` from its options`;
   const mining =

@@ -57,7 +57,7 @@ export async function splitDataFolderIntoTarChunks(
       .map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(folder, each) })),
     {
       bytes: () =>
-        streamRecordAndSmallFilesAsTar(
+        streamSmallFilesAsTar(
           folder,
           record,
           found.filter((each) => !isLarge(each)),
@@ -86,7 +86,7 @@ async function listEntriesRecursively(folder: string, path: string): Promise<Fol
   return found;
 }
 
-async function* streamRecordAndSmallFilesAsTar(
+async function* streamSmallFilesAsTar(
   folder: string,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },
   entries: readonly FolderEntry[],

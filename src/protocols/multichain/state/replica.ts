@@ -89,7 +89,7 @@ export const createReplicaControls = (node: MultiChainNode, state: ReplicaConfig
     },
     start: async (ports) => {
       await waitForPendingStopOrTimeout(state, isStopRequested);
-      await startReplicaAndWait(node, state, ports);
+      await bringReplicaUp(node, state, ports);
       await unlockWalletUntilPreviousExpiry(node, ports, unlockedUntil);
       if (gate !== undefined) await ports.run(gate.open, state.startWithin);
     },
@@ -109,7 +109,7 @@ async function waitForPendingStopOrTimeout(
   }
 }
 
-async function startReplicaAndWait(node: MultiChainNode, state: ReplicaConfig, ports: ServicePorts): Promise<void> {
+async function bringReplicaUp(node: MultiChainNode, state: ReplicaConfig, ports: ServicePorts): Promise<void> {
   const end = performance.now() + state.startWithin * 1000;
   let startAt = 0;
   let failure: unknown;

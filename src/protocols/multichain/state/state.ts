@@ -6,7 +6,7 @@ import type { NodeCheck } from '../../ledger.ts';
 import { Block, ChainParameters, KeysDocument } from '../document.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { listOwnedAndWatchedAddresses } from '../wallet.ts';
+import { listWalletAddresses } from '../wallet.ts';
 import { loadWalletAddresses } from './copied-wallet.ts';
 import { splitDataFolderIntoTarChunks } from './files.ts';
 import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
@@ -42,7 +42,7 @@ async function captureDataFolder(
   const rpc = await createWalletRpc(node, ports);
   await assertWalletUsableAfterRestart(node, rpc, ports);
   const { version } = await rpc.call('getinfo', [], Info);
-  const reported = await fetchTipIdentityAndKeyCount(node, rpc);
+  const reported = await fetchStateRecord(node, rpc);
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
   await assertReplicaRunsLocally(node, state);
   const archiveDataFolder = async () => {
@@ -79,10 +79,10 @@ async function captureDataFolder(
   };
 }
 
-async function fetchTipIdentityAndKeyCount({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
+async function fetchStateRecord({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
   const { handshakelocal } = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
   const { height, hash } = await rpc.call('getlastblockinfo', [], Block);
-  const keys = [...(await listOwnedAndWatchedAddresses(rpc)).values()].filter(
+  const keys = [...(await listWalletAddresses(rpc)).values()].filter(
     ({ ismine, isscript }) => ismine && !isscript,
   ).length;
   const format = 'ledgerhold/multichain-state/1';

@@ -37,7 +37,7 @@ export function encodeTarHeader({ path, size, mode, modifiedAt }: TarEntry): Uin
   const writeHeaderField = (field: keyof typeof TAR_FIELDS, text: string) =>
     header.write(text, TAR_FIELDS[field][0], 'utf8');
   const formatOctal = (value: number, digits: number) => value.toString(8).padStart(digits, '0');
-  const split = splitUstarPrefixAndName(path);
+  const split = splitUstarPath(path);
   if (split === undefined) throw new RangeError(`${path} is too long for an archive`);
   const { prefix, name } = split;
   writeHeaderField('name', name);
@@ -58,10 +58,10 @@ export function encodeTarHeader({ path, size, mode, modifiedAt }: TarEntry): Uin
   return header;
 }
 
-export const isTarPathSupported = (path: string): boolean => splitUstarPrefixAndName(path) !== undefined;
+export const isTarPathSupported = (path: string): boolean => splitUstarPath(path) !== undefined;
 
 /** Splits a long path at a slash into ustar's prefix and name fields. Undefined if no split fits both. */
-function splitUstarPrefixAndName(path: string): { readonly prefix: string; readonly name: string } | undefined {
+function splitUstarPath(path: string): { readonly prefix: string; readonly name: string } | undefined {
   const countUtf8Bytes = (text: string) => Buffer.byteLength(text);
   if (countUtf8Bytes(path) <= TAR_FIELDS.name[1]) return { prefix: '', name: path };
   for (let at = path.indexOf('/'); at > 0 && at < path.length - 1; at = path.indexOf('/', at + 1)) {

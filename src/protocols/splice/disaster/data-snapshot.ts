@@ -5,7 +5,7 @@ import type { SpliceNode } from '../schema.ts';
 import { requireValidatorApiConfig } from './api.ts';
 import type { DumpFacts } from './dump.ts';
 import { NameRefused, TimeRefused } from './errors.ts';
-import { downloadAndStoreSnapshot } from './fetch-snapshot.ts';
+import { saveDataSnapshot } from './fetch-snapshot.ts';
 import { DataSnapshotJson } from './json.ts';
 import { queryNewestEventTime } from './positions.ts';
 import { formatStateTimeWithMismatchWarning, getSnapshotName, type Health, type SnapshotRecord } from './records.ts';
@@ -49,7 +49,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
       if (registered !== undefined && participant !== registered)
         throw new ForeignParticipant(api.url, participant, registered);
     };
-    const { stored, facts } = await downloadAndStoreSnapshot(
+    const { stored, facts } = await saveDataSnapshot(
       api,
       request,
       { store: storeMigrationDump, check: assertExpectedParticipant },

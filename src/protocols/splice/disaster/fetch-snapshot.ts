@@ -41,7 +41,7 @@ interface DumpHandlers<T> {
  * Downloads the participant's state at a past time, and stores the migration dump that it contains. Retries transient
  * failures, and rejects immediately on others.
  */
-export async function downloadAndStoreSnapshot<T>(
+export async function saveDataSnapshot<T>(
   api: ValidatorApi,
   request: DataSnapshotRequest,
   handlers: DumpHandlers<T>,

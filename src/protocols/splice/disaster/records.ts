@@ -75,7 +75,7 @@ const DAY = 24 * 3600 * 1000;
  * Lists a node's snapshots for the confirmed time, plus dumps without a record that an interrupted run left more than a
  * day ago. Rejects with `NoSnapshot` if there are none.
  */
-export async function listMatchingSnapshotsAndOrphanedDumps(
+export async function listRemovableSnapshots(
   records: LedgerRecords,
   node: NodeName,
   { confirmed, now }: { readonly confirmed: string; readonly now: Date },

@@ -1,7 +1,7 @@
 import type { LedgerCommand } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import { RemoveSnapshotJson } from './json.ts';
-import { listMatchingSnapshotsAndOrphanedDumps } from './records.ts';
+import { listRemovableSnapshots } from './records.ts';
 
 /** Retention never removes a data snapshot, because only the operator knows when the validator has started from it. */
 export const removeSnapshot: LedgerCommand<SpliceNode> = {
@@ -11,7 +11,7 @@ export const removeSnapshot: LedgerCommand<SpliceNode> = {
   options: [{ flags: '--at <time>', about: 'the snapshot’s time, as given to data-snapshot', isRequired: true }],
   run: async (node, { options, records, now }) => {
     const confirmed = String(options['at']);
-    const names = await listMatchingSnapshotsAndOrphanedDumps(records, node.name, { confirmed, now: now() });
+    const names = await listRemovableSnapshots(records, node.name, { confirmed, now: now() });
     const remains = new Set<string>();
     for (const name of names) for (const location of await records.remove(name)) remains.add(location);
     const data = { node: node.name, confirmed, removed: names, remains: [...remains] };

@@ -4,14 +4,14 @@ import { formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 import { Notice, Panel } from './layout.tsx';
 import { RunSteps } from './run.tsx';
-import { Ago, Basis, Note, Sentence } from './text.tsx';
+import { Ago, BasisLabel, Note, Sentence } from './text.tsx';
 
 /** The failed runs among a node's newest. One that no backup has followed is shown open. */
 export function FailedRuns({ node }: { node: NodeActivityJson }) {
   const runs = useView('failures', { node: node.name }).value?.data ?? [];
   if (runs.length === 0) return null;
   return (
-    <Panel title={formatCount(runs.length, 'failed run')} basis={<Basis kind="recorded" />}>
+    <Panel title={formatCount(runs.length, 'failed run')} basis={<BasisLabel kind="recorded" />}>
       {runs.map((run, n) => (
         <details key={run.slot} class="failure" open={n === 0 && run.isUnresolved}>
           <summary>

@@ -4,7 +4,7 @@ import { formatDuration, formatNumber, formatPercent, formatPosition } from '../
 import { now } from '../store.ts';
 import { Panel } from './layout.tsx';
 import { Table } from './table.tsx';
-import { Ago, Badge, Basis, Note, Text } from './text.tsx';
+import { Ago, Badge, BasisLabel, Note, Text } from './text.tsx';
 
 export const Meter = ({ fraction, label, tone }: { fraction: number; label: string; tone?: string }) => (
   <div class={`meter ${tone ?? ''}`} role="img" aria-label={label}>
@@ -144,7 +144,7 @@ export function RunPanel({ node: { run, isChain } }: { node: NodeActivityJson })
     </Badge>
   );
   return (
-    <Panel title="Backup in progress" basis={<Basis kind="recorded" />} tools={started}>
+    <Panel title="Backup in progress" basis={<BasisLabel kind="recorded" />} tools={started}>
       <RunSteps run={run} isChain={isChain} state="running" />
     </Panel>
   );

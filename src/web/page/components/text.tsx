@@ -80,7 +80,7 @@ const BASIS_MEANINGS = {
 };
 
 /** Says how far a figure can be trusted. With `at`, also when it was verified, and with which key. */
-export function Basis({ kind, at }: { kind: BasisKind; at?: string | undefined }) {
+export function BasisLabel({ kind, at }: { kind: BasisKind; at?: string | undefined }) {
   const [key, ...others] = state.value.value?.keys ?? [];
   const keys = others.length > 0 ? `${others.length + 1} keys` : `key ${key?.slice(0, 8)}`;
   return (
@@ -111,7 +111,7 @@ export const Confirmed = ({ value: { state: judged, text } }: { value: Confirmat
 
 export function VerificationBasis({ verification }: { verification: VerificationJson }) {
   if (verification.status === 'violated') return <Badge tone="fail">Failed verification</Badge>;
-  return <Basis kind={verification.status === 'proven' ? 'verified' : 'unknown'} at={verification.at} />;
+  return <BasisLabel kind={verification.status === 'proven' ? 'verified' : 'unknown'} at={verification.at} />;
 }
 
 export const SIGNATURE_FAULTS: Readonly<Partial<Record<NonNullable<SignatureJson>, readonly [Tone, string]>>> = {

@@ -4,7 +4,7 @@ import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
 import { CaptureTimeline } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Badge, Basis, Note, Sentence, Text, When } from '../components/text.tsx';
+import { Badge, BasisLabel, Note, Sentence, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPosition } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
@@ -44,10 +44,10 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 </Fact>
               </Facts>
             </Panel>
-            <Panel title="Captures" basis={<Basis kind="recorded" />} command={backup.commands.show}>
+            <Panel title="Captures" basis={<BasisLabel kind="recorded" />} command={backup.commands.show}>
               <CaptureTimeline captures={backup.captures} state="sealed" />
             </Panel>
-            <Panel title="Positions" basis={<Basis kind="recorded" />} command={backup.commands.show}>
+            <Panel title="Positions" basis={<BasisLabel kind="recorded" />} command={backup.commands.show}>
               <Positions backup={backup} />
             </Panel>
             <details class="panel">

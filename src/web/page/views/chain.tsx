@@ -8,7 +8,7 @@ import { Empty, Fact, Facts, Loaded, NodePage, Notice, Panel } from '../componen
 import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, Basis, Confirmed, Hash, Note, Sentence, Text, When } from '../components/text.tsx';
+import { Ago, Badge, BasisLabel, Confirmed, Hash, Note, Sentence, Text, When } from '../components/text.tsx';
 import { formatFrequency, formatNumber, formatTime } from '../format.ts';
 import { isAllowed, isViewer, startAction, useView } from '../store.ts';
 import { BackUpButton } from './backups.tsx';
@@ -121,13 +121,13 @@ function Coverage({ chain }: { chain: Chain }) {
 function SchedulePanel({ node, chain: { schedule, commands } }: { node: NodeActivityJson; chain: Chain }) {
   if (schedule === null) {
     return (
-      <Panel title="Schedule" basis={<Basis kind="unknown" />} command={commands.schedule}>
+      <Panel title="Schedule" basis={<BasisLabel kind="unknown" />} command={commands.schedule}>
         <Empty title="The vault has no schedule">It is in the config, which this console does not have.</Empty>
       </Panel>
     );
   }
   return (
-    <Panel title="Schedule" basis={<Basis kind="recorded" />} command={commands.schedule}>
+    <Panel title="Schedule" basis={<BasisLabel kind="recorded" />} command={commands.schedule}>
       <Facts>
         <Fact label="Scheduled backups">
           <span class="figure">{schedule.enabled ? formatFrequency(schedule.timesADay) : 'Off'}</span>
@@ -191,7 +191,7 @@ function Validators({ chain }: { chain: Chain }) {
   const { evidence, commands } = chain;
   if (evidence === null) {
     return (
-      <Panel title="Validators" basis={<Basis kind="unknown" />} command={commands.verify}>
+      <Panel title="Validators" basis={<BasisLabel kind="unknown" />} command={commands.verify}>
         <Empty title="No answers yet">Each backup asks the validators which block they agree on.</Empty>
       </Panel>
     );
@@ -200,7 +200,7 @@ function Validators({ chain }: { chain: Chain }) {
   return (
     <Panel
       title={`Validators on block ${formatNumber(end.number)}`}
-      basis={<Basis kind="recorded" />}
+      basis={<BasisLabel kind="recorded" />}
       tools={<Note>{rule} must agree</Note>}
       command={commands.verify}
     >
@@ -238,7 +238,7 @@ function Files({ node, chain, onMore }: { node: string; chain: Chain; onMore: (b
   return (
     <Panel
       title="History"
-      basis={head !== null && <Basis kind="recorded" />}
+      basis={head !== null && <BasisLabel kind="recorded" />}
       tools={downloads}
       command={commands.history}
     >

@@ -4,7 +4,7 @@ import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, Basis, Note, Text, VerificationBasis, When } from '../components/text.tsx';
+import { Ago, Badge, BasisLabel, Note, Text, VerificationBasis, When } from '../components/text.tsx';
 import { formatNumber } from '../format.ts';
 import { isAllowed, startAction, state, useView } from '../store.ts';
 import { Faults, formatDestination, formatTotals, MemberBacklog, MemberState } from './members.tsx';
@@ -65,7 +65,7 @@ function Deliveries({ status, command }: { status: OwnStatus; command: string })
   );
   const checkResult = check?.faults.length === 0 ? 'Passed' : <Badge tone="fail">Failed</Badge>;
   return (
-    <Panel title="Deliveries" basis={<Basis kind="recorded" />} tools={tools} command={command}>
+    <Panel title="Deliveries" basis={<BasisLabel kind="recorded" />} tools={tools} command={command}>
       <Facts>
         <Fact label="State">
           <MemberState state={status.state} />
@@ -94,7 +94,7 @@ function Verification({ copy: { verification, commands } }: { copy: Copy }) {
   return (
     <Panel
       title="Verification"
-      basis={verification === null ? <Basis kind="unknown" /> : <VerificationBasis verification={verification} />}
+      basis={verification === null ? <BasisLabel kind="unknown" /> : <VerificationBasis verification={verification} />}
       tools={<ActionButton action={{ kind: 'verify-copy' }} label="Verify my copy" />}
       command={commands.verify}
     >
@@ -117,7 +117,7 @@ function Files({ version }: { version: string }) {
       {({ files, total, command }) => (
         <Panel
           title="Files"
-          basis={<Basis kind="recorded" />}
+          basis={<BasisLabel kind="recorded" />}
           tools={
             total > files.length && (
               <Note>

@@ -6,7 +6,7 @@ import { Empty, Loaded, Notice, Page, Panel, Snippet } from '../components/layou
 import { SubjectProblems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, Basis, Note, Sentence, Text } from '../components/text.tsx';
+import { Ago, Badge, BasisLabel, Note, Sentence, Text } from '../components/text.tsx';
 import { formatDuration, formatNumber } from '../format.ts';
 import { isAllowed, startAction, useView } from '../store.ts';
 import { AddMemberButton } from './add-member.tsx';
@@ -44,7 +44,11 @@ export function MembersView() {
             {members.map((member) => (
               <Faults key={member.member} member={member} />
             ))}
-            <Panel title={formatCount(members.length, 'member')} basis={<Basis kind="recorded" />} command={command}>
+            <Panel
+              title={formatCount(members.length, 'member')}
+              basis={<BasisLabel kind="recorded" />}
+              command={command}
+            >
               {members.length === 0 ? (
                 <Empty title="No members yet">
                   <Text text="A member receives the chain’s files in its own bucket or folder: `ledgerhold members add`." />

@@ -8,7 +8,7 @@ import { Empty, Loaded, Page, Panel } from '../components/layout.tsx';
 import { Problems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, Basis, Confirmed, capitalize, Note, Sentence, Text, type Tone } from '../components/text.tsx';
+import { Ago, Badge, BasisLabel, Confirmed, capitalize, Note, Sentence, Text, type Tone } from '../components/text.tsx';
 import { formatAge, formatNumber } from '../format.ts';
 import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
@@ -180,7 +180,7 @@ function Evidence({ recovery }: Pick<RecoveryProps, 'recovery'>) {
 
 function Loss({ recovery, checkedAt }: RecoveryProps) {
   if (recovery?.lossSeconds === undefined)
-    return recovery?.restorable === 'no' ? <strong>Everything</strong> : <Basis kind="unknown" />;
+    return recovery?.restorable === 'no' ? <strong>Everything</strong> : <BasisLabel kind="unknown" />;
   const { maxLossSeconds } = recovery;
   const seconds = recovery.lossSeconds + Math.max(0, (now.value - Date.parse(checkedAt)) / 1000);
   return (
@@ -213,7 +213,7 @@ function Schedule({ activity, recovery, everySeconds }: ScheduleProps) {
     );
   }
   if (everySeconds === null) return <span class="muted">Off</span>;
-  if (everySeconds === undefined && maxLossSeconds === undefined) return <Basis kind="unknown" />;
+  if (everySeconds === undefined && maxLossSeconds === undefined) return <BasisLabel kind="unknown" />;
   return (
     <>
       {everySeconds === undefined ? 'On' : `Every ${formatAge(everySeconds)}`}
@@ -239,7 +239,7 @@ function Schedule({ activity, recovery, everySeconds }: ScheduleProps) {
 function Days({ node }: { node: string }) {
   const { value, problem } = useView('days');
   const days = value?.data.find((each) => each.node === node)?.days;
-  if (problem !== undefined) return <Basis kind="unknown" />;
+  if (problem !== undefined) return <BasisLabel kind="unknown" />;
   if (days === undefined) return <div class="days loading" />;
   const summary = `Backups on ${formatCount(days.filter(({ backups }) => backups > 0).length, 'day')}`;
   return (
@@ -250,7 +250,7 @@ function Days({ node }: { node: string }) {
         ))}
       </div>
       <Note>
-        <Basis kind="recorded" />
+        <BasisLabel kind="recorded" />
       </Note>
     </>
   );

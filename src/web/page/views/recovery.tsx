@@ -3,7 +3,7 @@ import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../featu
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Loaded, NodePage, Notice, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Badge, Basis, capitalize, Note, Sentence, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
+import { Badge, BasisLabel, capitalize, Note, Sentence, SIGNATURE_FAULTS, Text, When } from '../components/text.tsx';
 import { formatDuration, formatPercent, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 
@@ -62,7 +62,7 @@ function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }
 function TestBasis({ test: { signature } }: { test: RestoreTestJson }) {
   const fault = signature === null ? undefined : SIGNATURE_FAULTS[signature];
   if (fault !== undefined) return <Badge tone={fault[0]}>{fault[1]}</Badge>;
-  return <Basis kind={signature === 'good' ? 'verified' : 'recorded'} />;
+  return <BasisLabel kind={signature === 'good' ? 'verified' : 'recorded'} />;
 }
 
 const formatRecoveryTime = ({ rtoMilliseconds }: RestoreTestJson): string =>
@@ -138,7 +138,7 @@ function Steps({ test: { outcome, steps } }: { test: RestoreTestJson }) {
 function Restores({ restores }: Pick<ViewData<'recovery'>, 'restores'>) {
   if (restores.length === 0) return null;
   return (
-    <Panel title="Past restores" basis={<Basis kind="recorded" />}>
+    <Panel title="Past restores" basis={<BasisLabel kind="recorded" />}>
       <Table
         rows={restores}
         getKey={({ at, text }) => at + text}

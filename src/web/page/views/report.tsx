@@ -4,7 +4,7 @@ import { type Query, saveFile } from '../api.ts';
 import { Icon } from '../components/icon.tsx';
 import { Empty, Loaded, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, Basis, Hash, Note, Sentence, Text } from '../components/text.tsx';
+import { Ago, Badge, BasisLabel, Hash, Note, Sentence, Text } from '../components/text.tsx';
 import { formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 
@@ -97,7 +97,7 @@ const ControlPanel = ({ control: { title, criterion, result, rows } }: { control
               cell: (row) => (
                 <>
                   <Result result={row.result} />
-                  <Note>{row.result !== 'not-applicable' && <Basis kind={row.basis} />}</Note>
+                  <Note>{row.result !== 'not-applicable' && <BasisLabel kind={row.basis} />}</Note>
                 </>
               ),
             },

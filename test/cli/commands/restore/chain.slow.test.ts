@@ -8,7 +8,7 @@ import { NetworkName } from '../../../../src/core/names.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { initOrAssertVaultNetwork } from '../../../../src/vault/format.ts';
 import { readNewestDrillIfTrusted } from '../../../../src/vault/sets/drills.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../src/vault/trust.ts';
 import { installToyClient } from '../../../support/chain/toy-client.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
@@ -166,7 +166,7 @@ describe('restore apply of a chain', () => {
     expect((await readFile(join(folder, 'restored', 'chain.rlp'))).equals(blocks())).toBe(true);
     const files = await readdir(join(folder, 'restored'), { recursive: true });
     expect(files.toSorted()).toEqual(['chain.rlp', 'genesis.json', 'geth']);
-    expect((await client.verbs()).slice(-3)).toEqual(['init', 'import', 'serve']);
+    expect((await client.listSubcommands()).slice(-3)).toEqual(['init', 'import', 'serve']);
   });
 
   test('a chain restore with --dry-run checks the plan, the client and the folder, and creates nothing', async () => {
@@ -179,11 +179,11 @@ describe('restore apply of a chain', () => {
       client.binary,
       '--dry-run',
     ];
-    const before = (await client.verbs()).length;
+    const before = (await client.listSubcommands()).length;
     const { exit, json } = await cli(['restore', 'apply', 'good.json', '--to', 'dry', ...args]);
     expect([exit, json()]).toMatchObject([0, { code: 'PREVIEWED' }]);
     expect(existsSync(join(folder, 'dry'))).toBe(false);
-    expect(await client.verbs()).toHaveLength(before);
+    expect(await client.listSubcommands()).toHaveLength(before);
     expect((await cli(['restore', 'apply', 'good.json', '--to', 'genesis.json', ...args])).exit).toBe(5);
   });
 
@@ -196,11 +196,11 @@ describe('restore apply of a chain', () => {
   test('a chain restore refuses a folder that is not empty, and does not change it', async () => {
     await mkdir(join(folder, 'taken'));
     await writeFile(join(folder, 'taken', 'nodekey'), 'key');
-    const before = (await client.verbs()).length;
+    const before = (await client.listSubcommands()).length;
     const { exit, json } = await apply('good.json', 'taken');
     expect([exit, json()]).toMatchObject([5, { error: { name: 'DatadirNotEmpty' } }]);
     expect(await readdir(join(folder, 'taken'))).toEqual(['nodekey']);
-    expect(await client.verbs()).toHaveLength(before);
+    expect(await client.listSubcommands()).toHaveLength(before);
   });
 
   test('if the client rejects blocks, a chain restore shows why and leaves the folder empty', async () => {
@@ -234,7 +234,7 @@ describe('restore apply of a chain', () => {
     const { exit, json } = await apply('damaged.json', 'from-damaged');
     const remedy = expect.stringMatching(/second vault.*member/);
     expect([exit, json()]).toMatchObject([1, { error: { name: 'ArtifactDamaged', remedy } }]);
-    expect((await client.verbs()).at(-1)).toBe('init');
+    expect((await client.listSubcommands()).at(-1)).toBe('init');
     expect(existsSync(join(folder, 'from-damaged', 'chain.rlp'))).toBe(false);
   });
 
@@ -269,14 +269,14 @@ describe('restore apply of a chain', () => {
 
   test('interrupting a chain restore stops the client, and leaves the folder empty', async () => {
     await plan('vault', 'interrupted.json');
-    const before = (await client.verbs()).length;
+    const before = (await client.listSubcommands()).length;
     const args = ['restore', 'apply', 'interrupted.json', '--to', 'interrupted', '--public-key', 'public-key.pem'];
     const { exit } = await runCli([...args, '--genesis', 'genesis.json', '--binary', client.binary, '--json'], {
       cwd: folder,
       env: { ...process.env, ...client.environment, TOY_HANGS: '1' },
       onStart: (send) =>
         void pollUntilDefined(
-          async () => ((await client.verbs()).length >= before + 2 ? true : undefined),
+          async () => ((await client.listSubcommands()).length >= before + 2 ? true : undefined),
           'an import',
         ).then(() => send('SIGINT')),
     });
@@ -335,7 +335,7 @@ nodes:
       0,
       { code: 'DRILL_PASSED', set: 'consortium/3', record: 'drills/consortium/00000001.json' },
     ]);
-    const trust = await loadPinnedAndEndorsedKeys(createFolderVault(join(folder, 'vault')), [fixture.keys.publicKey]);
+    const trust = await resolveTrustedKeys(createFolderVault(join(folder, 'vault')), [fixture.keys.publicKey]);
     const record = await readNewestDrillIfTrusted(createFolderVault(join(folder, 'vault')), 'consortium', trust);
     expect(record?.steps.map(({ name }) => name)).toEqual([
       'prove the history',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Config } from '../../../../src/config/schema.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
-import { readErrorKindAndRemedy } from '../../../../src/features/backup/aws/error-docs.ts';
+import { lookUpError } from '../../../../src/features/backup/aws/error-docs.ts';
 import {
   openExecutionsClientForNode,
   openExecutionsClientsForNodes,
@@ -251,9 +251,9 @@ describe('status of a node that is deployed', () => {
 });
 
 test('the remedy for a failed backup on AWS is looked up by the error’s name', async () => {
-  expect(await readErrorKindAndRemedy('StaleSet')).toEqual({
+  expect(await lookUpError('StaleSet')).toEqual({
     kind: 'violation',
     remedy: expect.stringMatching(/^[A-Z].*\.$/),
   });
-  expect(await readErrorKindAndRemedy('SomethingElse')).toEqual({ kind: 'external' });
+  expect(await lookUpError('SomethingElse')).toEqual({ kind: 'external' });
 });

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
-import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { buildPrivateChain, storePayload, TESSERA_SCHEMA } from '../../../support/chain/private-payloads.ts';
@@ -195,7 +195,7 @@ nodes:
   /** Blocks that the set says it covers, and whose payload is not in its dump. */
   async function missing(dump: string, seq: number): Promise<number[]> {
     const query = { table: 'encrypted_transaction', columns: ['hash'], max: 'timestamp' };
-    const { facts } = await readDumpSummaryAndFacts('pg_dump-custom', createReadStream(dump), [query]);
+    const { facts } = await summarizeDump('pg_dump-custom', createReadStream(dump), [query]);
     const [answer] = facts['encrypted_transaction'] ?? [];
     const held = new Set(answer?.status === 'rows' ? answer.rows.map(({ hash }) => hash) : []);
     const shown = (await cli('show', `consortium-tessera/${seq}`)).json();

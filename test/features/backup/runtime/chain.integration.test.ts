@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { KmsUnavailable } from '../../../../src/core/kms.ts';
 import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
 import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../src/vault/trust.ts';
 import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
@@ -81,7 +81,7 @@ describe('the chain backup workflow', () => {
       vault: it.vault,
       network: 'acme',
       depth: 'bytes',
-      trust: await loadPinnedAndEndorsedKeys(it.vault, [it.keys.publicKey]),
+      trust: await resolveTrustedKeys(it.vault, [it.keys.publicKey]),
     });
     expect(verified.report).toMatchObject({ status: 'proven', files: 3, findings: [{ code: 'OBJECT_UNCITED' }] });
   });

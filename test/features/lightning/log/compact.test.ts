@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { compactLogsIntoSnapshot } from '../../../../src/features/lightning/log/compact.ts';
-import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
+import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
@@ -15,7 +15,7 @@ afterEach(() => void jest.restoreAllMocks());
 /** The version of the newest state, and how many rows this table has in it. */
 function rebuilt({ root, folder }: LogFixture, table: string): { version: number; rows: number } {
   const to = join(root, 'rebuilt');
-  const version = rebuildDatabase({ folder, files: listNewestSnapshotAndLogs(folder), to });
+  const version = rebuildDatabase({ folder, files: listLogFiles(folder), to });
   using database = new DatabaseSync(to);
   return { version, rows: database.prepare(`SELECT * FROM ${table}`).all().length };
 }

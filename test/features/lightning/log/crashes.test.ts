@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeConsecutiveBatches } from '../../../../src/features/lightning/log/batch.ts';
 import { dropReplacedWrites } from '../../../../src/features/lightning/log/current.ts';
-import { getLogPath, listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
+import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
@@ -24,7 +24,7 @@ const step = fc.oneof(
 /** What a restore would play: the writes, by version. */
 function played(folder: string): [number, string[]][] {
   function* records(): Generator<LogRecord> {
-    for (const number of listNewestSnapshotAndLogs(folder).logs) {
+    for (const number of listLogFiles(folder).logs) {
       const fd = openSync(getLogPath(folder, number), 'r');
       yield* readRecordsUntilIncomplete(fd);
       closeSync(fd);
@@ -40,7 +40,7 @@ function lose({ root, folder }: LogFixture, part: number): void {
   rmSync(join(folder, 'acknowledged'), { force: true });
   const files = [0, 1].map((n) => decodeConsecutiveBatches(readFileSync(join(root, `journal-${n}`))).batches);
   const entries = files.flat().flatMap((batch) => batch.entries);
-  for (const number of listNewestSnapshotAndLogs(folder).logs) {
+  for (const number of listLogFiles(folder).logs) {
     const starts = entries.filter(({ file }) => file === `node/${number}.log`).map(({ position }) => position);
     const { size } = statSync(getLogPath(folder, number));
     const synced = Math.min(size, ...starts);

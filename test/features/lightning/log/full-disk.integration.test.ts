@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
+import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { describeWithMount, withSmallDisk } from '../../../support/small-disk.ts';
 import { add, LogFixture } from './fixture.ts';
@@ -47,7 +47,7 @@ describeWithMount('a full disk on the replica', () => {
     await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
     const disk = join(here.root, 'disk');
     await withSmallDisk(disk, '64k', async () => {
-      const options = { folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to: join(disk, 'rebuilt') };
+      const options = { folder: here.folder, files: listLogFiles(here.folder), to: join(disk, 'rebuilt') };
       expect(() => rebuildDatabase(options)).toThrow(
         expect.objectContaining({ name: 'Error', message: 'database or disk is full' }),
       );

@@ -4,10 +4,7 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import {
-  copyFileWithPeriodicSync,
-  unlinkAndTruncateGradually,
-} from '../../../../src/features/lightning/log/in-steps.ts';
+import { copyFileWithPeriodicSync, removeGradually } from '../../../../src/features/lightning/log/in-steps.ts';
 
 const MEGABYTE = 1024 * 1024;
 
@@ -31,7 +28,7 @@ test('a Lightning replica unlinks an old file before truncating it, so that read
   const path = join(folder, 'old');
   writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
   await using reader = await open(path);
-  const removal = unlinkAndTruncateGradually(path);
+  const removal = removeGradually(path);
   for (let { size } = await reader.stat(); size === 33 * MEGABYTE; ) ({ size } = await reader.stat());
   expect((await reader.stat()).nlink).toBe(0);
   await removal;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
+import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
@@ -17,9 +17,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
       using here = new LogFixture();
       const to = join(here.root, 'rebuilt.sqlite');
       here.writeUnchecked(recordings.flatMap(recordedWrites));
-      expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
-        await here.newest(),
-      );
+      expect(rebuildDatabase({ folder: here.folder, files: listLogFiles(here.folder), to })).toBe(await here.newest());
       expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
     },
   );

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listNewestSnapshotAndLogs } from '../../../../src/features/lightning/log/files.ts';
+import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
@@ -11,7 +11,7 @@ test('if an older release stored several Lightning writes under one version, a r
   const to = join(here.root, 'rebuilt.sqlite');
   here.writeUnchecked([...toyWrites(2), addsChannel(2, 'instead')]);
   await here.write([addsChannel(3, 'next')]);
-  expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(3);
+  expect(rebuildDatabase({ folder: here.folder, files: listLogFiles(here.folder), to })).toBe(3);
   expect(contentOf(to).filter((row) => row.startsWith('channels'))).toEqual([
     expect.stringContaining('instead'),
     expect.stringContaining('next'),
@@ -30,9 +30,7 @@ describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', ()
       using here = new LogFixture();
       const to = join(here.root, 'rebuilt.sqlite');
       await here.write(recordings.flatMap(recordedWrites));
-      expect(rebuildDatabase({ folder: here.folder, files: listNewestSnapshotAndLogs(here.folder), to })).toBe(
-        await here.newest(),
-      );
+      expect(rebuildDatabase({ folder: here.folder, files: listLogFiles(here.folder), to })).toBe(await here.newest());
       expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
     },
   );

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
 import {
-  parseRequestAndPackStatements,
+  parsePackedRequest,
   parseRequestWithoutStatements,
 } from '../../../../src/features/lightning/plugin/parse-request.ts';
 import { packStatements } from '../../../../src/features/lightning/statements.ts';
@@ -30,7 +30,7 @@ describe('parsing a large request from lightningd', () => {
         const request = buildRequest(
           `"writes": [${groups.flat().join(comma)}], "data_version": 5${' '.repeat(40_000)}`,
         );
-        const parsed = parseRequestAndPackStatements(request);
+        const parsed = parsePackedRequest(request);
         const expected = packStatements(getWrites(parseMessage(request)) as string[]);
         expect(expected.equals(getWrites(parsed) as Buffer)).toBe(true);
         for (const each of [parsed, parseRequestWithoutStatements(request)])
@@ -48,7 +48,7 @@ describe('parsing a large request from lightningd', () => {
     ['an unterminated list', `"writes":[${LONG}`],
     ['an error after the list', `"writes":[${LONG}],"data_version":`],
   ])('a large lightningd request with %s is an error', (_what, params) => {
-    expect(() => parseRequestAndPackStatements(buildRequest(params))).toThrow(/JSON/);
+    expect(() => parsePackedRequest(buildRequest(params))).toThrow(/JSON/);
     expect(() => parseRequestWithoutStatements(buildRequest(params))).toThrow(/JSON/);
   });
 
@@ -58,6 +58,6 @@ describe('parsing a large request from lightningd', () => {
     ['another `writes` field before the statements', `"other":{"writes":[${LONG}]},"writes":["a"]`],
     ['`writes` twice', `"writes":[${LONG}],"writes":["a"]`],
   ])('a large lightningd request with %s is parsed whole', (_what, params) => {
-    expect(parseRequestAndPackStatements(buildRequest(params))).toEqual(parseMessage(buildRequest(params)));
+    expect(parsePackedRequest(buildRequest(params))).toEqual(parseMessage(buildRequest(params)));
   });
 });

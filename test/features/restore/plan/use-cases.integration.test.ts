@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Instant, NodeName } from '../../../../src/core/names.ts';
 import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
-import { checkPositionsAndRecordOutcome } from '../../../../src/features/restore/check.ts';
+import { checkRestoredNetwork } from '../../../../src/features/restore/check.ts';
 import { planFailover } from '../../../../src/features/restore/failover.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../../src/features/restore/plan/check/json.ts';
 import { RestorePlanJson, toRestorePlanJson } from '../../../../src/features/restore/plan/json.ts';
@@ -126,7 +126,7 @@ describe('checkRestore', () => {
     const ctx = await loadContext();
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';
-    const result = await checkPositionsAndRecordOutcome(ctx, {
+    const result = await checkRestoredNetwork(ctx, {
       plan: await readCheckablePlan(ctx, file),
       file,
     });
@@ -156,7 +156,7 @@ describe('checkRestore', () => {
       start: [],
       after: ['add the newest users again'],
     };
-    const result = await checkPositionsAndRecordOutcome(await loadContext(), { plan: failover, file: 'failover.json' });
+    const result = await checkRestoredNetwork(await loadContext(), { plan: failover, file: 'failover.json' });
     expect(result).toMatchObject({ status: 'not-compared', failover: { ahead: [], after: failover.after } });
     expect(result.comparison.open).toContain(`bank/app: the config does not have its new address, ${to}`);
     assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { FACT_ROWS_LIMIT, type FactQuery } from '../../../../src/core/sets/facts.ts';
-import { createDumpReader, createDumpTee, readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { createDumpReader, createDumpTee, summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
 import { type WrittenArchive, writeArchive } from '../../../support/archive-writer.ts';
 import { collect, splitIntoChunks } from '../../../support/bytes.ts';
@@ -71,7 +71,7 @@ const answers = {
 };
 
 const read = (bytes: Buffer, queries = questions, size = 1000) =>
-  readDumpSummaryAndFacts(CUSTOM, splitIntoChunks(bytes, size), queries);
+  summarizeDump(CUSTOM, splitIntoChunks(bytes, size), queries);
 
 describe('a custom-format dump', () => {
   const versions = [12, 13, 14, 15, 16].flatMap((minor) =>

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 
@@ -28,7 +28,7 @@ describeWithFixtures('dumps of a real Canton network', () => {
     const recorded = (JSON.parse(load('positions.json').toString()) as Record<string, Record<string, Positions>>)[
       set
     ]?.[node];
-    const { facts, summary } = await readDumpSummaryAndFacts(
+    const { facts, summary } = await summarizeDump(
       'pg_dump-custom',
       splitIntoChunks(load(`${set}-${node}.dump`), 65_536),
       [
@@ -53,6 +53,6 @@ describeWithFixtures('dumps of a real Canton network', () => {
   test('real Canton dumps count as damaged when a third of their bytes is missing', async () => {
     const bytes = load('a-participant.dump');
     const missing = splitIntoChunks(bytes.subarray(0, (bytes.length * 2) / 3), 65_536);
-    await expect(readDumpSummaryAndFacts('pg_dump-custom', missing)).rejects.toThrow(DumpDamaged);
+    await expect(summarizeDump('pg_dump-custom', missing)).rejects.toThrow(DumpDamaged);
   });
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { readDumpFileSummariesAndFacts } from '../../../../src/io/postgres/dumps/dump-file.ts';
+import { summarizeDumpFile } from '../../../../src/io/postgres/dumps/dump-file.ts';
 import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
 import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
@@ -16,7 +16,7 @@ const ROLES = ['participant', 'sequencer'] as const;
 const facts = loadRecordedFacts('b');
 const { signal } = new AbortController();
 const read = (path: string) =>
-  readDumpFileSummariesAndFacts(path, { queries: canton.positions.queries, environment: process.env, signal });
+  summarizeDumpFile(path, { queries: canton.positions.queries, environment: process.env, signal });
 
 /** Ways to dump one database. The programs of version 16 that are tested have no zstd. */
 const WAYS: readonly { readonly name: string; readonly options: readonly string[]; readonly since?: Major }[] = [

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FactQuery } from '../../../../src/core/sets/facts.ts';
-import { readDumpFileSummariesAndFacts } from '../../../../src/io/postgres/dumps/dump-file.ts';
+import { summarizeDumpFile } from '../../../../src/io/postgres/dumps/dump-file.ts';
 import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
-import { readAndVerifyDumpFile } from '../../../../src/io/postgres/imports/given-dump.ts';
+import { verifyGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
 import { writeArchive } from '../../../support/archive-writer.ts';
 
 let folder = '';
@@ -19,7 +19,7 @@ afterAll(() => rm(folder, { recursive: true }));
 async function read(content: string | Uint8Array, queries: readonly FactQuery[] = []) {
   const file = join(folder, 'dump');
   await writeFile(file, content, 'latin1');
-  return readDumpFileSummariesAndFacts(file, {
+  return summarizeDumpFile(file, {
     queries,
     environment: process.env,
     signal: new AbortController().signal,
@@ -105,9 +105,9 @@ test('an imported dump is refused if one bit has changed, even in a table that w
   const bytes = archive('gzip');
   const options = { queries: [], environment: process.env, signal: new AbortController().signal };
   await writeFile(file, bytes);
-  expect(await readAndVerifyDumpFile(file, options)).toMatchObject({ reading: { summary: { bytes: bytes.length } } });
+  expect(await verifyGivenDump(file, options)).toMatchObject({ reading: { summary: { bytes: bytes.length } } });
   const middle = bytes.length >> 1;
   bytes.writeUInt8(bytes.readUInt8(middle) ^ 1, middle);
   await writeFile(file, bytes);
-  await expect(readAndVerifyDumpFile(file, options)).rejects.toThrow(DumpDamaged);
+  await expect(verifyGivenDump(file, options)).rejects.toThrow(DumpDamaged);
 });

@@ -9,7 +9,7 @@ import type { Vault } from '../../../../src/core/vault.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import type { PostgresSource } from '../../../../src/io/postgres/connection.ts';
 import { type DumpOptions, dumpDatabase, listUnreadDumps } from '../../../../src/io/postgres/dumps/dump.ts';
-import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { openDecodedArtifactStream, storeArtifact } from '../../../../src/vault/artifact.ts';
@@ -140,7 +140,7 @@ describeWithPostgres('dumping a database', () => {
       const [artifact] = captured.artifacts;
       if (artifact === undefined) throw new Error('nothing was stored');
       const stored = openDecodedArtifactStream(vault, artifact, createAgeDecryption(identity));
-      const { facts, summary } = await readDumpSummaryAndFacts('pg_dump-custom', stored, largest);
+      const { facts, summary } = await summarizeDump('pg_dump-custom', stored, largest);
       expect([facts]).toEqual(asked);
       expect(summary).toMatchObject({ database: 'shop', bytes: artifact.plain.size });
       expect(captured.versions).toEqual({ server: server.version, pg_dump: server.version });

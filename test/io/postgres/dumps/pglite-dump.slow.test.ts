@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../../src/core/sets/facts.ts';
 import type { Artifact } from '../../../../src/core/sets/receipts.ts';
 import { dumpPglite, PLAIN_DUMP } from '../../../../src/io/postgres/dumps/pglite-dump.ts';
-import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { collect, splitIntoChunks } from '../../../support/bytes.ts';
 
 describe('a dump of an in-process PostgreSQL', () => {
@@ -45,7 +45,7 @@ describe('a dump of an in-process PostgreSQL', () => {
     const answer = (list: unknown[]) => [{ schema: 'public', status: 'rows', rows: list }];
     expect(facts).toEqual({ thing: answer(rows), empty: answer([]) });
     expect(captured.versions).toMatchObject({ server: expect.stringMatching(/^PGlite \d/) });
-    const { summary } = await readDumpSummaryAndFacts(PLAIN_DUMP, splitIntoChunks(stored, 1000));
+    const { summary } = await summarizeDump(PLAIN_DUMP, splitIntoChunks(stored, 1000));
     expect(summary).toMatchObject({ entries: 2, bytes: stored.length });
     expect((await database.query('SHOW search_path')).rows).toEqual([{ search_path: 'own, public' }]);
   });

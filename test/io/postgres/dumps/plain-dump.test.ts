@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 
@@ -77,7 +77,7 @@ const answers = {
 };
 
 const read = (text: string, queries = questions, size = 50) =>
-  readDumpSummaryAndFacts('pg_dump-plain', splitIntoChunks(Buffer.from(text), size), queries);
+  summarizeDump('pg_dump-plain', splitIntoChunks(Buffer.from(text), size), queries);
 
 describe('a plain SQL dump', () => {
   test.each([
@@ -147,7 +147,7 @@ ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO
     const bytes = Buffer.from(HEAD + COPY + TAIL);
     const closed = bytes.indexOf('dump complete\n') + 'dump complete\n'.length;
     for (let length = 0; length < closed; length += 1) {
-      const reading = readDumpSummaryAndFacts('pg_dump-plain', splitIntoChunks(bytes.subarray(0, length), 200), []);
+      const reading = summarizeDump('pg_dump-plain', splitIntoChunks(bytes.subarray(0, length), 200), []);
       await expect(reading).rejects.toThrow(DumpDamaged);
     }
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/open-archive.ts';
-import { readAndVerifyDumpFile } from '../../../../src/io/postgres/imports/given-dump.ts';
+import { verifyGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
 import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';
 import { convertFile } from '../../../support/postgres/imported.ts';
 
@@ -50,7 +50,7 @@ describe('importing a plain SQL dump', () => {
   ])('an imported dump keeps the time zone %s of its date, unless it is ambiguous', async (zone, offset) => {
     await writeFile(join(folder, 'dump'), dump(TABLE, `-- Started on 2026-11-21 08:00:00 ${zone}\n`));
     const options = { queries: [], environment: {}, signal: AbortSignal.any([]) };
-    expect((await readAndVerifyDumpFile(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
+    expect((await verifyGivenDump(join(folder, 'dump'), options)).createdAt).toBe(`2026-11-21T08:00:00${offset}`);
   });
 
   test('SQL statements are split the same way whatever the chunk boundaries', async () => {

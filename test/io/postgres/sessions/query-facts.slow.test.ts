@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import type { Client } from 'pg';
 import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { readDumpSummaryAndFacts } from '../../../../src/io/postgres/dumps/reader.ts';
+import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import {
   beginReadOnlySnapshotTransaction,
@@ -46,7 +46,7 @@ describeWithPostgres('queries for a database’s facts', () => {
   const byDump = async (queries: readonly FactQuery[], content: string, ...args: string[]): Promise<Facts> => {
     const settings = { encoding: 'buffer', maxBuffer: 64_000_000 } as const;
     const { stdout } = await run(join(server.tools, 'pg_dump'), [...args, '-d', server.url('postgres')], settings);
-    return (await readDumpSummaryAndFacts(content, splitIntoChunks(stdout, 50_000), queries)).facts;
+    return (await summarizeDump(content, splitIntoChunks(stdout, 50_000), queries)).facts;
   };
   const everyWay = (queries: readonly FactQuery[]): Promise<Facts[]> =>
     Promise.all([

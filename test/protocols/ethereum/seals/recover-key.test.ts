@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
-import { readSealsAndRecoverSigners } from '../../../../src/protocols/ethereum/seals/read-seals.ts';
+import { readHeaderSeals } from '../../../../src/protocols/ethereum/seals/read-seals.ts';
 import { loadNativeKeyRecovery, type RecoverKey } from '../../../../src/protocols/ethereum/seals/recover-key.ts';
 import { createSignerRecovery } from '../../../../src/protocols/ethereum/seals/signer.ts';
 import { loadWasmKeyRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
-import { feedVerifierAndCountBytes } from '../../../../src/protocols/ethereum/verify-file.ts';
+import { feedVerifier } from '../../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, getRecordingPath } from '../../../support/chain/recordings.ts';
 
 /** Only machines with both can compare them. */
@@ -52,11 +52,11 @@ describeWithRecordings('validator signatures of recorded chains', () => {
         return wasm(hash, signature, recovery);
       });
       const verifier = createBlockVerifier(keccak, 'auto', (bytes, layout) => {
-        const { listed, signers } = readSealsAndRecoverSigners(bytes, layout, false, { keccak, recoverSigner: signer });
+        const { listed, signers } = readHeaderSeals(bytes, layout, false, { keccak, recoverSigner: signer });
         strangers.push(...signers.filter((one) => !listed.includes(one)));
       });
       const bytes = readFileSync(getRecordingPath(`private-chains/${name}/chain-node0.rlp`));
-      await feedVerifierAndCountBytes(
+      await feedVerifier(
         (async function* () {
           yield bytes;
         })(),

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { dataSnapshot as verb } from '../../../../src/protocols/splice/disaster/data-snapshot.ts';
 import { type DumpFacts, extractMigrationDump } from '../../../../src/protocols/splice/disaster/dump.ts';
-import { downloadAndStoreSnapshot } from '../../../../src/protocols/splice/disaster/fetch-snapshot.ts';
+import { saveDataSnapshot } from '../../../../src/protocols/splice/disaster/fetch-snapshot.ts';
 import { placeSnapshot } from '../../../../src/protocols/splice/disaster/place-snapshot.ts';
 import { removeSnapshot } from '../../../../src/protocols/splice/disaster/remove-snapshot.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
@@ -212,7 +212,7 @@ describe('splice data-snapshot', () => {
     const wanted = { at: AT, isForced: false, migrationId: '7' };
     const ports = fixture.ports();
     const store = (dump: AsyncIterable<Uint8Array>) => ports.records.store('a/b.dump', dump, 'x');
-    const fetched = downloadAndStoreSnapshot(api, wanted, { store, check: () => {} }, ports, patience);
+    const fetched = saveDataSnapshot(api, wanted, { store, check: () => {} }, ports, patience);
     const result = await fetched.then(
       ({ facts }) => facts.participant,
       (error: unknown) => error,

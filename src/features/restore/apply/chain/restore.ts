@@ -67,7 +67,7 @@ export interface RestoredChain {
 export async function restoreChain(job: ChainRestore, runStep: RestoreStepRunner): Promise<RestoredChain | undefined> {
   await mkdir(job.work, { recursive: true });
   const prepared = await runStep('make an empty chain', async () => {
-    const value = await prepareImportMethodAndGenesis(job);
+    const value = await prepareImport(job);
     await initChain({ ...value, places: { ...value.places, genesis: value.importGenesis } });
     return { value, text: job.places.binary };
   });
@@ -108,7 +108,7 @@ async function importChainFilesInBatches(job: PreparedImport, runStep: RestoreSt
       const importBlocks = (file: string) =>
         running === undefined ? importFile(job, file, blocks) : running.importFile(file, first);
       stateRoot = await runStep(`import ${blocks}`, async () => {
-        const value = await verifyAndImportBatch(files, job, importBlocks);
+        const value = await importVerifiedBatch(files, job, importBlocks);
         return { value, text: `${formatCount(files.length, 'file')}, ${formatBytes(blockBytes)} of blocks` };
       });
     }
@@ -127,7 +127,7 @@ interface PreparedImport extends ChainRestore {
   readonly scanner: PrivateScanner;
 }
 
-async function prepareImportMethodAndGenesis(job: ChainRestore): Promise<PreparedImport> {
+async function prepareImport(job: ChainRestore): Promise<PreparedImport> {
   const genesis = job.client === 'quorum' ? await readGenesisJson(job.places.genesis) : undefined;
   const places = { ...job.places, genesis: await ensurePlainUtf8Genesis(job) };
   const method = chooseImportMethod(job.client, genesis);
@@ -191,7 +191,7 @@ async function ensurePlainUtf8Genesis({ places, work }: ChainRestore): Promise<s
   return file;
 }
 
-async function verifyAndImportBatch(
+async function importVerifiedBatch(
   records: readonly ChainRecord[],
   job: PreparedImport,
   importBlocks: (file: string) => Promise<void>,
@@ -234,7 +234,7 @@ async function writeVerifiedBlocks(
   onBytes: (bytes: Uint8Array) => void,
 ): Promise<void> {
   const { blocks, getStoredDigest } = openChainFile(vault, node, file);
-  async function* writeAndYieldBlocks(): AsyncGenerator<Uint8Array> {
+  async function* teeBlocksToFile(): AsyncGenerator<Uint8Array> {
     for await (const bytes of blocks) {
       signal?.throwIfAborted();
       onBytes(bytes);
@@ -244,7 +244,7 @@ async function writeVerifiedBlocks(
   }
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
   const key = getChainFileKey(node, file.name);
-  await verifyRangeFile(writeAndYieldBlocks(), expected, await createKeccak256()).catch((error: unknown) => {
+  await verifyRangeFile(teeBlocksToFile(), expected, await createKeccak256()).catch((error: unknown) => {
     // Any damage in the file has the same remedy: another copy of it.
     throw isFileContentError(error) && error.name !== 'ArtifactDamaged'
       ? createDamagedChainFileError(key, error.message)

@@ -10,7 +10,7 @@ import { type Document, UnknownFormat } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
 import { parseKeyNumber } from '../../../../vault/layout.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/manifests.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { assertKnownSigner, SetNotProven } from '../errors.ts';
 
 /** A chain's history without violations, up to its newest manifest. The bytes of its files are not read. */
@@ -36,7 +36,7 @@ export async function readValidHistory(
   lastSeq?: number,
 ): Promise<ValidHistory> {
   const format = await readVaultFormat(vault);
-  const trust = await loadPinnedAndEndorsedKeys(vault, publicKeys);
+  const trust = await resolveTrustedKeys(vault, publicKeys);
   const { report, branch } = await verifyHistory(node, {
     vault,
     network: format?.network,

@@ -4,7 +4,7 @@ import type { Clock, Signer } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import { appendRestoreEntryForPlan, listUsersWithValidApproval } from '../../../../vault/restores.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { assertNoNewerSet, verifyPlannedSet } from '../apply-plan.ts';
 
@@ -25,7 +25,7 @@ interface Person {
   readonly by: string;
 }
 
-/** Verifies the plan's set, and records a signed approval of exactly this plan. Rejects like `restoreAndSwapDatabases`. */
+/** Verifies the plan's set, and records a signed approval of exactly this plan. Rejects like `restorePlannedDatabases`. */
 export async function approvePlan(
   plan: RestorePlan,
   { user, by }: Person,
@@ -50,7 +50,7 @@ export async function assertApproved(
   const approvers = await listUsersWithValidApproval(
     vault,
     plan,
-    await loadPinnedAndEndorsedKeys(vault, publicKeys),
+    await resolveTrustedKeys(vault, publicKeys),
     clock.now(),
   );
   const others = approvers.filter((each) => each !== user);

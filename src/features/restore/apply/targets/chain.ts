@@ -92,7 +92,7 @@ async function checkChainJob(job: ChainJob) {
     { ...plan, ...options, records: checked.records },
     genesis,
   );
-  const { survivors, conflicts } = mergePlannedAndCurrentSurvey(
+  const { survivors, conflicts } = updateSurvey(
     plan,
     currentSurvey,
     checked.newest,
@@ -140,7 +140,7 @@ function resolveNetworkGenesisPath({ ctx, plan, request }: ChainJob, loaded: Loa
  * Updates the plan's survey with the nodes that answer now. A node that has become unreachable may still come back, so
  * it keeps its planned state.
  */
-function mergePlannedAndCurrentSurvey(
+function updateSurvey(
   plan: ChainRestorePlan,
   currentSurvey: Survey,
   newestVaultBlock: number,

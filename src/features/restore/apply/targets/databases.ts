@@ -4,13 +4,13 @@ import { unblockBackupsIfAllUndone } from '../../plan/guard/markers.ts';
 import { recordAddressesReplacedByRestore } from '../../plan/guard/moves.ts';
 import { listForksAfterUndo } from '../../plan/other-nodes.ts';
 import { tryRecordRestore } from '../../plan/record.ts';
-import { restoreAndSwapDatabases } from '../apply-plan.ts';
+import { restorePlannedDatabases } from '../apply-plan.ts';
 import { listDatabasesOfUnfinishedRestore, type PartialDatabase } from '../partial-restore.ts';
 import { previewDatabaseRestores } from '../preview.ts';
 import { addStockToolsRemedy } from '../stock-tools.ts';
 import { undoDatabaseRestores } from '../undo.ts';
 import {
-  addUndoAndRemoveCommands,
+  addFollowUpCommands,
   createWarningCallbacks,
   formatUndoCommand,
   getPreviewStatus,
@@ -45,7 +45,7 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
   const progress = await job.request.openProgress?.(listDumpComponents(plan));
   try {
     const databases = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
-      restoreAndSwapDatabases(plan, {
+      restorePlannedDatabases(plan, {
         ...options,
         ...createWarningCallbacks(ctx),
         ...(progress && { onStep: progress.onStep }),
@@ -58,7 +58,7 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
     });
     await recordAddressesReplacedByRestore(job.guard, plan, job.prepared);
     const status = getRestoreStatus(databases);
-    return { kind: 'databases-restored', status, plan, ...addUndoAndRemoveCommands(job, databases) };
+    return { kind: 'databases-restored', status, plan, ...addFollowUpCommands(job, databases) };
   } catch (error) {
     // Progress bars would draw over the warnings.
     await progress?.close();

@@ -39,7 +39,7 @@ export const getRestoreStatus = (databases: readonly RestoredDatabase[]): Restor
   databases.some(({ leftOut }) => isMissingRequiredObject(leftOut)) ? 'incomplete' : 'restored';
 
 /** Adds the commands that undo the restore and that remove the old databases. */
-export function addUndoAndRemoveCommands(job: SetJob, databases: readonly RestoredDatabase[]): RestoredDumps {
+export function addFollowUpCommands(job: SetJob, databases: readonly RestoredDatabase[]): RestoredDumps {
   const retained = databases.flatMap(({ keptAs }) => keptAs ?? []);
   return {
     databases,

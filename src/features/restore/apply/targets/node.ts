@@ -33,7 +33,7 @@ export const nodeTarget: RestoreTarget<SetJob> = {
 
 async function previewNode(job: SetJob): Promise<NodePreviewed> {
   const { plan } = job;
-  const { options, warnings, warn } = buildPreflightAndFenceOptions(job);
+  const { options, warnings, warn } = buildSafetyChecks(job);
   const { evidence: fence } = await verifyNodePlan(plan, options);
   const status = fence.state === 'active' ? 'blocked' : 'previewed';
   if (status === 'previewed' && !(await preflightComponentsIfDecryptable(plan, options))) {
@@ -45,7 +45,7 @@ async function previewNode(job: SetJob): Promise<NodePreviewed> {
 async function applyNode(job: SetJob): Promise<NodeRestored> {
   const { ctx, plan, statement } = job;
   const { node } = job.prepared;
-  const { options, ports, warnings } = buildPreflightAndFenceOptions(job);
+  const { options, ports, warnings } = buildSafetyChecks(job);
   const gate = getSetLedger(node.protocol).gate?.(node);
   // A killed restore may have left the node's gate service (stopped during imports) down, so restart it.
   if (gate !== undefined)
@@ -77,7 +77,7 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
 }
 
 /** Builds the checks that a dry run and a restore share. `warnings` collects what `warn` and the preflight report. */
-function buildPreflightAndFenceOptions({ ctx, plan, prepared: { node }, options }: SetJob) {
+function buildSafetyChecks({ ctx, plan, prepared: { node }, options }: SetJob) {
   assertNodeAddressMatchesPlan(plan, node);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const warnings: string[] = [];

@@ -51,7 +51,7 @@ export async function requireUndoableRdsRestore({ plan, request, options, guard 
     if (request.dryRun !== true) await unblockBackupsIfAllUndone(guard, plan, request.planFile);
     throw createNothingToUndoError(plan);
   }
-  const copies = listNewAndReplacedInstances(plan, ownEntries);
+  const copies = pairInstances(plan, ownEntries);
   assertNoLaterRestore(plan, log, applied);
   for (const { kind, old } of copies) {
     if ((await rds.find({ beside: old, snapshot: { kind } })) !== undefined) continue;
@@ -64,10 +64,7 @@ export async function requireUndoableRdsRestore({ plan, request, options, guard 
 }
 
 /** Pairs each restored RDS instance with the one in use before, which may differ from the snapshot's source. */
-function listNewAndReplacedInstances(
-  plan: RestorePlan,
-  logEntriesOfPlan: readonly RestoreEntry[],
-): RdsUndone['copies'] {
+function pairInstances(plan: RestorePlan, logEntriesOfPlan: readonly RestoreEntry[]): RdsUndone['copies'] {
   const moves = logEntriesOfPlan.findLast(({ act }) => act === 'moved')?.sources ?? [];
   return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const inUse = moves.find((move) => move.component === component)?.replaces[0];

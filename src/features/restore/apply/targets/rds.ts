@@ -11,11 +11,11 @@ import {
 } from '../../plan/old-clients.ts';
 import { createSnapshotPorts, openRdsClientInPlanRegion } from '../../plan/rds.ts';
 import { tryRecordRestore } from '../../plan/record.ts';
-import { type RestoredDatabase, restoreAndSwapDatabases } from '../apply-plan.ts';
+import { type RestoredDatabase, restorePlannedDatabases } from '../apply-plan.ts';
 import { previewDatabaseRestores } from '../preview.ts';
 import { listRdsTargets, previewSnapshotRestores, type RestoredCopy, restoreSnapshots } from '../snapshots.ts';
 import {
-  addUndoAndRemoveCommands,
+  addFollowUpCommands,
   createWarningCallbacks,
   getPreviewStatus,
   getRestoreStatus,
@@ -63,7 +63,7 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
       const dumpOptions = { ...options, ...createWarningCallbacks(ctx), readings };
       return {
         ...restored,
-        databases: listDumpComponents(plan).length > 0 ? await restoreAndSwapDatabases(plan, dumpOptions) : [],
+        databases: listDumpComponents(plan).length > 0 ? await restorePlannedDatabases(plan, dumpOptions) : [],
       };
     },
   );
@@ -77,7 +77,7 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
     status: dumpStatus === 'restored' && snapshots.positionsUnknown.length > 0 ? 'unchecked' : dumpStatus,
     plan,
     ...snapshots,
-    ...addUndoAndRemoveCommands(job, databases),
+    ...addFollowUpCommands(job, databases),
     deploy: ctx.config.aws === undefined ? 'none' : region,
     isRecorded,
   };

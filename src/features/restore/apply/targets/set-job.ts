@@ -6,7 +6,7 @@ import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../../../shared/nodes.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { createFenceStatement } from '../../fence-statement.ts';
@@ -36,7 +36,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     throw new UsageError(`the plan is for network ${plan.network}, the config for ${ctx.config.network}`, remedy);
   }
   // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
-  const prepared = await prepareNodeDatabasesAndOrder(
+  const prepared = await prepareSetNode(
     ctx,
     requireNamedOrOnlyNode(ctx.config, plan.node),
     getDatabaseNamesByComponent(plan),

@@ -2,10 +2,10 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import { tryRecordRestore } from '../../plan/record.ts';
 import {
+  acceptRestoredVolumes,
   compareVolumeDatabasesWithSet,
   describeVolumePositionMatch,
   type VolumeDatabase,
-  verifyVolumesAndMarkRestored,
 } from '../volumes.ts';
 import { databasesTarget } from './databases.ts';
 import type { ApplyResult } from './results.ts';
@@ -15,7 +15,7 @@ import type { RestoreTarget } from './target.ts';
 /** Verifies the databases whose volumes a person has created from snapshots. The plan's dumps follow. */
 export const volumesTarget: RestoreTarget<SetJob> = {
   preview: previewVolumes,
-  apply: verifyVolumesAndRestoreDumps,
+  apply: finishVolumeRestore,
   undo: {
     whyNot: 'the plan restores whole servers, which only a person can undo',
     remedy: 'Stop the node, and give its server the old volume or data folder again: the plan has kept it.',
@@ -26,17 +26,17 @@ async function previewVolumes(job: SetJob): Promise<ApplyResult> {
   const { plan, options } = job;
   const volumes = await compareVolumeDatabasesWithSet(plan, options);
   if (hasOnlyVolumeOrFileTargets(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
-  return reportVolumesAndContinueWithDumps(job, volumes, databasesTarget.preview);
+  return continueWithDumps(job, volumes, databasesTarget.preview);
 }
 
-async function verifyVolumesAndRestoreDumps(job: SetJob): Promise<ApplyResult> {
+async function finishVolumeRestore(job: SetJob): Promise<ApplyResult> {
   const { ctx, plan, options } = job;
   // The restore began when a person replaced the volumes, so it is recorded before any check.
   if (job.statement !== undefined) await options.onBegin?.();
   const volumes = await withSetProtectedFromRetention(ctx, options.vault, plan, 'restore', () =>
-    verifyVolumesAndMarkRestored(plan, options),
+    acceptRestoredVolumes(plan, options),
   );
-  if (!hasOnlyVolumeOrFileTargets(plan)) return reportVolumesAndContinueWithDumps(job, volumes, databasesTarget.apply);
+  if (!hasOnlyVolumeOrFileTargets(plan)) return continueWithDumps(job, volumes, databasesTarget.apply);
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
   await tryRecordRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
   return { kind: 'volumes-restored', status: 'restored', plan, databases };
@@ -46,7 +46,7 @@ const hasOnlyVolumeOrFileTargets = ({ components }: RestorePlan): boolean =>
   components.every(({ target }) => target.kind === 'volume' || target.kind === 'file');
 
 /** Reports the volumes' databases, and passes their readings on so that the dumps are checked against them. */
-function reportVolumesAndContinueWithDumps(
+function continueWithDumps(
   job: SetJob,
   volumes: readonly VolumeDatabase[],
   processDumps: (job: SetJob) => Promise<ApplyResult>,

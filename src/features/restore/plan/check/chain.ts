@@ -6,7 +6,7 @@ import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { findChainConfig, listMonitorAndValidatorNodes, type NamedNode, toNamedNode } from '../../chain-survey.ts';
+import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from '../../chain-survey.ts';
 
 const CheckedNode = z.strictObject({
   name: z.string(),
@@ -69,7 +69,7 @@ function listCheckedNodes({ signal, findConfig }: VaultContext, { plan, rpc }: C
   if (rpc !== undefined) return rpc.map((url) => toNamedNode('--rpc', url, signal));
   const configured = findConfig();
   const config = findChainConfig(configured, plan);
-  if (configured && config) return listMonitorAndValidatorNodes(configured, config, signal);
+  if (configured && config) return listNamedNodes(configured, config, signal);
   throw new UsageError(`no config names the nodes of ${plan.node}`, 'Name them with --rpc URL.');
 }
 

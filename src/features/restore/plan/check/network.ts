@@ -14,7 +14,7 @@ import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
-import { type PreparedNode, prepareNodeDatabasesAndOrder } from '../../../shared/nodes.ts';
+import { type PreparedNode, prepareSetNode } from '../../../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../../../shared/rds-database.ts';
 import { listCompletedRestores } from '../../apply/marks.ts';
 import {
@@ -75,9 +75,9 @@ export async function compareNetworkPositions(
     });
     // A stopped node cannot report its database names, so take them from the plan.
     const names = restore === undefined ? undefined : getDatabaseNamesByComponent(restore);
-    const prepared = nodes.get(part.node) ?? (await prepareNodeDatabasesAndOrder(ctx, part.config, names));
+    const prepared = nodes.get(part.node) ?? (await prepareSetNode(ctx, part.config, names));
     nodes.set(part.node, prepared);
-    inspected.push(await readPartPositionAndWaits(ctx, part, { plan, restore, prepared }));
+    inspected.push(await inspectRestoredPart(ctx, part, { plan, restore, prepared }));
   }
   const parts = inspected.flatMap(({ part }) => part ?? []);
   const links = buildReaderSourceLinks(parts, invariants);
@@ -163,7 +163,7 @@ interface PartContext {
   readonly prepared: PreparedNode;
 }
 
-async function readPartPositionAndWaits(
+async function inspectRestoredPart(
   ctx: Context,
   configured: ConfiguredPart,
   { plan, restore, prepared }: PartContext,

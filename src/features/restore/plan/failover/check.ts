@@ -75,7 +75,7 @@ export async function comparePositionsAfterFailover(
       successors.push(await tryReadSurvivorPosition(ctx, part));
       continue;
     }
-    const found = await readPromotedPositionAndWaits(ctx, part, move, options);
+    const found = await inspectPromotedPart(ctx, part, move, options);
     if (typeof found === 'string') {
       open.push(found);
       continue;
@@ -106,7 +106,7 @@ export async function comparePositionsAfterFailover(
 const describePartMissingFromConfig = (id: string): string => `${id} is in the plan, but not in the config`;
 
 /** Reads a promoted database's position and waits, or returns why it cannot be compared yet. */
-async function readPromotedPositionAndWaits(
+async function inspectPromotedPart(
   ctx: Context,
   part: ConfiguredPart,
   { to }: Move,

@@ -7,7 +7,7 @@ import {
   type PostgresSource,
   parseConnection,
 } from '../../../../io/postgres/connection.ts';
-import { type IdlePrimary, queryServerIdAndFlushedWalEnd } from '../../../../io/postgres/replication/standby.ts';
+import { type IdlePrimary, queryIdlePrimary } from '../../../../io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../../io/postgres/tools.ts';
 
@@ -37,7 +37,7 @@ export async function checkOldPrimaryCannotWrite(
     const connection = parseConnection(source);
     const clients = await listConnectedClients(source, options);
     if (clients.length > 0) return { why: `${where} is in use by ${clients.join(', ')}` };
-    return { gone: { kind: 'idle' }, idle: await queryServerIdAndFlushedWalEnd(connection, options) };
+    return { gone: { kind: 'idle' }, idle: await queryIdlePrimary(connection, options) };
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
     const code = getErrorCode(error.cause) ?? '';

@@ -11,7 +11,7 @@ import { withStandbySnapshot } from '../../../../io/postgres/replication/standby
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareNodeDatabasesAndOrder, resolvePostgresSource } from '../../../shared/nodes.ts';
+import { prepareSetNode, resolvePostgresSource } from '../../../shared/nodes.ts';
 import { resolveRdsDatabaseOrReason } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { type ConfiguredPart, readCurrentPosition, withDatabaseSnapshot } from '../parts.ts';
@@ -44,7 +44,7 @@ export async function planStandbyMoves(
   const options = { environment: ctx.childEnv };
   const inspected = await Promise.all(
     lost.map(async (part) => {
-      const { old, source } = await resolvePrimaryAndStandbySources(ctx, part);
+      const { old, source } = await resolveFailoverPair(ctx, part);
       return { part, old, source, found: await checkOldPrimaryCannotWrite(old, statement, options) };
     }),
   );
@@ -107,7 +107,7 @@ function describeWrongStandby(oldPrimaryIdentity: string, standbyIdentity: strin
   return oldPrimaryIdentity.split(' ')[0] === standbyIdentity.split(' ')[0] ? undefined : 'no copy of the old server';
 }
 
-async function resolvePrimaryAndStandbySources(
+async function resolveFailoverPair(
   ctx: LoadedConfig,
   part: ConfiguredPart,
 ): Promise<{ readonly old: PostgresSource; readonly source: PostgresSource }> {
@@ -138,7 +138,7 @@ export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart
     remedy,
   });
   try {
-    const prepared = await prepareNodeDatabasesAndOrder(ctx, config);
+    const prepared = await prepareSetNode(ctx, config);
     const direct = prepared.databases.get(component);
     if (direct === undefined && getComponentConfig(part)?.positions === undefined) {
       return toUnreadableSurvivor('it is in RDS, and the config does not say how to read it', POSITIONS_MISSING);

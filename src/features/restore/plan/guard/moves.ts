@@ -14,7 +14,7 @@ import { readSourceAddressesFromReceipts } from '../../../../vault/checks/sets.t
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import { type Addresses, listLocalAndDeployedSourceAddresses } from '../../../backup/source-addresses.ts';
+import { type Addresses, listAllSourceAddresses } from '../../../backup/source-addresses.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
@@ -44,7 +44,7 @@ export async function recordAddressesReplacedByRestore(
     const newest = await findNewestManifest(vault, plan.node);
     const before = {
       guard,
-      configured: listLocalAndDeployedSourceAddresses(ctx.config, prepared),
+      configured: listAllSourceAddresses(ctx.config, prepared),
       captured: newest === undefined ? new Map() : await readSourceAddressesFromReceipts(vault, newest),
     };
     const isDeployed = prepared.node.fargate !== undefined;

@@ -1,5 +1,5 @@
 import type { Decision } from '../../../../core/restore/choose-states.ts';
-import { expandToReadersAndSharedServers } from '../../../../core/restore/logged-servers.ts';
+import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
 import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
 import { addPointInTimeStates } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
@@ -42,9 +42,7 @@ export async function chooseNetworkStates(
   const lost = resolvePartIds(configured, request.lost ?? []);
   const invariants = listInvariants(configured);
   const servers = request.at === undefined ? new Map<string, string>() : mapPartIdsToWalArchiveServers(configured);
-  const moving = expandToReadersAndSharedServers(lost, servers, (ids) =>
-    addTransitiveReaders(configured, invariants, ids),
-  );
+  const moving = expandLostComponents(lost, servers, (ids) => addTransitiveReaders(configured, invariants, ids));
   const goingBack = configured.filter(({ id }) => moving.has(id));
   const logs = request.at === undefined ? undefined : await resolveRestorePoints(ctx, request, goingBack, invariants);
   // A server is rolled back as a whole, so nothing on it can stay as it is.

@@ -9,7 +9,7 @@ import { loadVerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import { getEarliestCaptureStart } from '../../apply/age.ts';
 import { formatApplyCommands } from '../commands.ts';
-import { predictMissingObjectsAndFixes } from '../node/preflight.ts';
+import { predictMissingObjects } from '../node/preflight.ts';
 import { buildSetPlan } from '../node/set-plan.ts';
 import { getRestoreSettings, reportSetWarnings } from '../node/set-warnings.ts';
 import { type ConfiguredPart, listIdsSourcesFirst } from '../parts.ts';
@@ -70,7 +70,7 @@ async function planSetRestore(
   const plan = {
     ...decided,
     partOf: NETWORK_PLAN_FILE,
-    foreseen: await predictMissingObjectsAndFixes(ctx, decided, verified),
+    foreseen: await predictMissingObjects(ctx, decided, verified),
   };
   const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
   const { restore } = getRestoreSettings(ctx, node).lookupProtocol(decided.protocol);

@@ -8,7 +8,7 @@ import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { Context } from '../../../shared/context.ts';
 import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
 import { createMissingPublicKeyError } from '../choose-set.ts';
-import { type NodeSteps, prepareNodeStopAndStartSteps } from '../deployment-steps.ts';
+import { type NodeSteps, planUnrestoredNodeSteps } from '../deployment-steps.ts';
 import { type ConfiguredPart, listIdsSourcesFirst, listInvariants } from '../parts.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { formatNetworkRunbook } from '../runbooks/network.ts';
@@ -132,6 +132,6 @@ async function planWalServerRestores(ctx: Context, { configured, decisions, logs
     configured.flatMap(({ id, node, config }) => (byLog.has(id) && !restored.has(node) ? config : [])),
   );
   const nodes: NodeSteps[] = [];
-  for (const node of withoutPlan) nodes.push(await prepareNodeStopAndStartSteps(ctx, vault, node));
+  for (const node of withoutPlan) nodes.push(await planUnrestoredNodeSteps(ctx, vault, node));
   return { servers, nodes };
 }

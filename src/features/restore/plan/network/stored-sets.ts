@@ -22,7 +22,7 @@ import { readManifest, toRecordedPosition } from '../../../../vault/manifests.ts
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { listOpenSeqs } from '../../../../vault/sets/kept.ts';
 import { readRetentionSummary } from '../../../../vault/sets/summary.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
 import { addEvidence } from '../candidates.ts';
@@ -55,7 +55,7 @@ const NODE_CONCURRENCY = 8;
 /** The kept sets, those around a break in the node's positions, and those that were restored. Undefined: all sets. */
 async function listSetsToCompare(node: string, { vault, publicKeys }: SurveyOptions): Promise<string[] | undefined> {
   const summary = await readRetentionSummary(vault, node, {
-    trust: await loadPinnedAndEndorsedKeys(vault, publicKeys),
+    trust: await resolveTrustedKeys(vault, publicKeys),
   });
   if (summary === undefined) return undefined;
   const seqs = [...(await listOpenSeqs(vault, node, summary)), ...summary.breaks];

@@ -3,11 +3,11 @@ import { LogMissing, type Point } from '../../../../core/restore/points.ts';
 import { isPgBackRestId } from '../../../../core/sets/pgbackrest.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { requireSetBySelector } from '../../../../vault/manifests.ts';
-import { type VerifySetOptions, verifySetStructureAndLoad } from '../../../../vault/verify/verified-set.ts';
+import { loadCheckedSet, type VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import { parseRequestTime } from '../../../shared/request-time.ts';
 import { createSnapshotExistenceVerifier } from '../../../verify/snapshots.ts';
-import { chooseStoredSet, createMissingPublicKeyError, resolveNamedOrOnlyNodeWithSets } from '../choose-set.ts';
+import { chooseStoredSet, createMissingPublicKeyError, resolveBackedUpNode } from '../choose-set.ts';
 import { findConfiguredContext } from '../configured-context.ts';
 import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../parts.ts';
@@ -49,7 +49,7 @@ export async function chooseNodeSet(
   };
   if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingPublicKeyError();
   const set = request.set === undefined ? undefined : (await requireSetBySelector(vault, request.set, request.node)).id;
-  const node = set?.split('/')[0] ?? (await resolveNamedOrOnlyNodeWithSets(vault, request.node));
+  const node = set?.split('/')[0] ?? (await resolveBackedUpNode(vault, request.node));
   const found = findConfiguredContext(ctx);
   // If the caller named the vault, a node that is not in the config is planned as on a new machine.
   const configured =
@@ -77,7 +77,7 @@ export async function chooseNodeSet(
     const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
     return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
   });
-  const verified = await verifySetStructureAndLoad(node, choice.chosen.seq, verify);
+  const verified = await loadCheckedSet(node, choice.chosen.seq, verify);
   for (const { level, about, text } of (await verify.verifySnapshots?.(verified.manifest.value)) ?? [])
     if (level === 'unknown' && isPgBackRestId(about)) ctx.report({ type: 'warning', message: text });
   return { set: verified, accepted, vault, now, configured, verify, points, network, passedOver: choice.passedOver };

@@ -5,7 +5,7 @@ import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
-import { loadPinnedAndEndorsedKeys } from '../../../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
@@ -23,7 +23,7 @@ import { writeNodeRunbook } from '../runbooks/node.ts';
 import { chooseNodeSet, type NodeChoice } from './choose.ts';
 import { prependOutsideMemberStartSteps, readMembersOutsidePlan } from './outside-members.ts';
 import type { PlannedNode } from './planned.ts';
-import { predictMissingObjectsAndFixes } from './preflight.ts';
+import { predictMissingObjects } from './preflight.ts';
 import { buildSetPlan } from './set-plan.ts';
 import { getRestoreSettings, reportSetWarnings } from './set-warnings.ts';
 
@@ -82,7 +82,7 @@ async function createNodePlan(
   const outside = await readMembersOutsidePlan(vault, sameNetwork, decided, set);
   const plan = {
     ...prependOutsideMemberStartSteps(decided, outside),
-    foreseen: await predictMissingObjectsAndFixes(configured, decided, set),
+    foreseen: await predictMissingObjects(configured, decided, set),
   };
 
   const choices = listPlannedChoices(plan);
@@ -118,7 +118,7 @@ async function createNodePlan(
     conflicts: conflicts.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside },
     passedOver: chosen.passedOver,
-    drill: await findNewestPassedDrill(vault, plan.node, await loadPinnedAndEndorsedKeys(vault, verify.publicKeys)),
+    drill: await findNewestPassedDrill(vault, plan.node, await resolveTrustedKeys(vault, verify.publicKeys)),
     full: request.full === true,
     now,
     ...formatApplyCommands(ctx, configured?.config, plan, file, identity),

@@ -12,7 +12,7 @@ import type { ServerFacts } from '../../../../io/postgres/servers/facts.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareNodeDatabasesAndOrder } from '../../../shared/nodes.ts';
+import { prepareSetNode } from '../../../shared/nodes.ts';
 import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
@@ -20,7 +20,7 @@ type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 /**
  * Lists what each restored database will be missing, with the SQL that adds it. Also works if a server is unreachable.
  */
-export async function predictMissingObjectsAndFixes(
+export async function predictMissingObjects(
   ctx: Context | undefined,
   plan: RestorePlan,
   { proof }: VerifiedSet,
@@ -35,7 +35,7 @@ export async function predictMissingObjectsAndFixes(
     const { facts, missing } =
       ctx === undefined || source === undefined
         ? { facts: undefined, missing: [] }
-        : await queryServerFactsAndOwnership(ctx, source, database);
+        : await queryTargetServer(ctx, source, database);
     return [
       ...missing.map((each) => ({ component, ...each, when: 'before' as const })),
       ...(facts === undefined
@@ -126,7 +126,7 @@ async function tryResolvePlanDatabaseSources(
     const node = requireNamedOrOnlyNode(ctx.config, plan.node);
     return await resolveSourcesWithSuperuserLogin(
       ctx,
-      await prepareNodeDatabasesAndOrder(ctx, node, getDatabaseNamesByComponent(plan)),
+      await prepareSetNode(ctx, node, getDatabaseNamesByComponent(plan)),
     );
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
@@ -142,11 +142,7 @@ interface ServerResponse {
   readonly missing: readonly LeftOut[];
 }
 
-async function queryServerFactsAndOwnership(
-  ctx: Context,
-  source: PostgresSource,
-  database: string,
-): Promise<ServerResponse> {
+async function queryTargetServer(ctx: Context, source: PostgresSource, database: string): Promise<ServerResponse> {
   try {
     return await withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
       const ownership = await server.queryOwnership(database);

@@ -23,11 +23,11 @@ import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
-import { type CurrentNames, queryStagingAndKeptNames } from '../../apply/current-names.ts';
+import { type CurrentNames, querySwapNames } from '../../apply/current-names.ts';
 import { type DestinationOptions, formatServerAddress } from '../../apply/destinations.ts';
 import { findEarlierPlanMissingOnlyComponent } from '../../apply/earlier-plan.ts';
 import { formatExtractComponentCommand } from '../commands.ts';
-import { buildStopAndStartSteps } from '../deployment-steps.ts';
+import { planDeploymentSteps } from '../deployment-steps.ts';
 import { prepareNodeWithCapturedNameFallback } from '../prepare-stopped.ts';
 import { resolveSourcesWithSuperuserLogin } from '../sources.ts';
 import { addVolumeReplacementSteps } from '../volumes/steps.ts';
@@ -107,7 +107,7 @@ export async function buildSetPlan(
       copies?.notes ?? {},
     ),
     accepted,
-    deployment: await buildStopAndStartSteps(configured, found?.node, getProtocol(protocol), restored),
+    deployment: await planDeploymentSteps(configured, found?.node, getProtocol(protocol), restored),
     protocol: getProtocol(protocol),
   };
   const formatVolumeClaimExtractCommand = (component: string, file: string) =>
@@ -130,10 +130,7 @@ export async function buildSetPlan(
   const loadDestinationOptions = () => resolveDestinationOptions(configured, found.node);
   const plan = addVolumeReplacementSteps(
     addPgBackRestSteps(
-      await addSharedServerSteps(
-        await buildPlanOrContinueEarlierRestore(input, request, loadDestinationOptions),
-        configured,
-      ),
+      await addSharedServerSteps(await buildContinuablePlan(input, request, loadDestinationOptions), configured),
       set.manifest.value,
       found.node.node,
     ),
@@ -143,7 +140,7 @@ export async function buildSetPlan(
   );
   return {
     plan,
-    names: await readNamesIfReachable(async () => queryStagingAndKeptNames(plan, set, await loadDestinationOptions())),
+    names: await readNamesIfReachable(async () => querySwapNames(plan, set, await loadDestinationOptions())),
   };
 }
 
@@ -153,7 +150,7 @@ const pickComponentSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInp
 });
 
 /** Builds the plan. With `only`, it may continue a set whose other databases were just restored. */
-async function buildPlanOrContinueEarlierRestore(
+async function buildContinuablePlan(
   input: PlanInput,
   request: SetPlanOptions,
   loadDestinationOptions: () => Promise<DestinationOptions>,

@@ -2,8 +2,8 @@ import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { formatBullets, formatCodeBlock, formatSection, formatStep, formatTableRow } from './markdown.ts';
 import {
   APPROVAL_TITLE,
-  describeCautionsAndWaits,
-  describeChoice,
+  describeAfterStart,
+  describePlannedPart,
   describeStepsForOutsideMembers,
   formatPartId,
   listOtherNodeCautionTexts,
@@ -65,7 +65,7 @@ export function formatNetworkRunbook(plan: NetworkPlan): string[] {
     ]),
     ...formatSection('5. Afterwards', [
       ...(servers?.backup ?? []).flatMap(formatStep),
-      ...formatBullets([...describeCautionsAndWaits(plan), ...after]),
+      ...formatBullets([...describeAfterStart(plan), ...after]),
       ...(waits.length === 0
         ? []
         : ['', 'This command exits when commands can be submitted again:', ...formatCodeBlock(`${check} --wait`)]),
@@ -79,7 +79,7 @@ export const formatPartsSection = ({ parts }: NetworkPlan): string[] =>
   formatSection('What each component becomes', [
     '| component | becomes |',
     '|---|---|',
-    ...parts.map((part) => formatTableRow(formatPartId(part), describeChoice(part))),
+    ...parts.map((part) => formatTableRow(formatPartId(part), describePlannedPart(part))),
   ]);
 
 /** Formats the SQL that a superuser must run. */

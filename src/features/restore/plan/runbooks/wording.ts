@@ -62,7 +62,7 @@ export const SERVER_TROUBLESHOOTING = [
 export const formatPartId = ({ node, component }: Pick<PlannedPart, 'node' | 'component'>): string =>
   `${node}/${component}`;
 
-export function describeChoice({ lost, choice }: PlannedPart): string {
+export function describePlannedPart({ lost, choice }: PlannedPart): string {
   if (choice.kind === 'stay') return 'stays as it is';
   if (choice.kind === 'repair') return 'needs a repair';
   if (choice.kind === 'time') return `${lost ? 'comes back' : 'survives, but goes back'} to ${choice.at}, by its log`;
@@ -75,7 +75,7 @@ export const describeCaution = ({ about, text }: NetworkPlan['cautions'][number]
 export const describeWait = (wait: NetworkPlan['waits'][number]): string => `${formatPartId(wait)}: ${wait.text}`;
 
 /** What the operator must check and wait for after the nodes have started. */
-export const describeCautionsAndWaits = ({ cautions, waits }: NetworkPlan): string[] => [
+export const describeAfterStart = ({ cautions, waits }: NetworkPlan): string[] => [
   ...cautions.filter(({ kind }) => kind !== 'node').map(describeCaution),
   ...waits.map(describeWait),
 ];

@@ -18,9 +18,9 @@ import { openDecryption } from '../../../shared/decryption.ts';
 import {
   findFirstRestoreTimeAfterCapture,
   findLastUnexpiredCaptureUpToTime,
+  listParticipantCaptures,
   type ParticipantState,
   readCapturedParticipantId,
-  readParticipantIdsAndCaptureTimes,
 } from './captures.ts';
 
 /**
@@ -53,7 +53,7 @@ async function describeAddedUsersPerParticipant(
   identity: string | undefined,
 ): Promise<string[]> {
   const lines: string[] = [];
-  for (const state of await readParticipantIdsAndCaptureTimes(vault, node, seq)) {
+  for (const state of await listParticipantCaptures(vault, node, seq)) {
     if (!components.some(({ component }) => component === state.component)) continue;
     const until = (await findFirstRestoreTimeAfterCapture(vault, node, state)) ?? ctx.clock.now().toISOString();
     const captures = await findCapturesToCompare(vault, nodes, state, until);

@@ -15,11 +15,7 @@ export interface ParticipantState {
 }
 
 /** Reads the participant databases of a set. Skips those whose participant id is unknown. */
-export async function readParticipantIdsAndCaptureTimes(
-  vault: Vault,
-  node: string,
-  seq: number,
-): Promise<ParticipantState[]> {
+export async function listParticipantCaptures(vault: Vault, node: string, seq: number): Promise<ParticipantState[]> {
   const manifest = await readManifest(vault, node, seq);
   const participants = manifest?.value.components.filter(({ role }) => role === 'participant') ?? [];
   const states = participants.map(async ({ component, start: { key }, end }) => {
@@ -98,7 +94,7 @@ export async function findCaptureBeforeRestore(
   for (const { name } of nodes) {
     const restore = await findNewestRestoreOrUndo(vault, name);
     if (restore?.act !== 'restored' || restore.set === undefined) continue;
-    const states = await readParticipantIdsAndCaptureTimes(vault, name, Number(restore.set.split('/')[1]));
+    const states = await listParticipantCaptures(vault, name, Number(restore.set.split('/')[1]));
     const state = states.find(({ identity }) => identity === owner);
     const restoredAt = state && (await findFirstRestoreTimeAfterCapture(vault, name, state));
     const capture =

@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
-import { expandToReadersAndSharedServers } from '../../../../core/restore/logged-servers.ts';
+import { expandLostComponents } from '../../../../core/restore/logged-servers.ts';
 import {
   addTransitiveReaders,
   listAffectedPartsReadersFirst,
@@ -14,7 +14,7 @@ import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../../backup/node-status.ts';
 import type { Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { type NodeSteps, prepareNodeStopAndStartSteps } from '../deployment-steps.ts';
+import { type NodeSteps, planUnrestoredNodeSteps } from '../deployment-steps.ts';
 import { readOutsideMembers } from '../network/members.ts';
 import { planNetworkRestore } from '../network/plan.ts';
 import {
@@ -48,7 +48,7 @@ export async function planWalRestoreIfArchived(
   const lost = archived.size === 0 ? undefined : selectLostParts(all, request);
   if (lost === undefined) return undefined;
   const invariants = listInvariants(all);
-  const moving = expandToReadersAndSharedServers(lost, archived, (ids) => addTransitiveReaders(all, invariants, ids));
+  const moving = expandLostComponents(lost, archived, (ids) => addTransitiveReaders(all, invariants, ids));
   if (![...moving].some((id) => archived.has(id))) return undefined;
   const parts = all.filter(({ id }) => moving.has(id));
   const others = parts.filter(({ id }) => !archived.has(id));
@@ -68,7 +68,7 @@ export async function planWalRestoreIfArchived(
   const vault = await ctx.openVault();
   const nodes: NodeSteps[] = [];
   for (const node of new Set(order.flatMap((id) => parts.find((part) => part.id === id)?.config ?? []))) {
-    nodes.push(await prepareNodeStopAndStartSteps(ctx, vault, node));
+    nodes.push(await planUnrestoredNodeSteps(ctx, vault, node));
   }
   const planned = all.map((part) => ({ ...part, backTo: servers.find((server) => server.parts.includes(part.id)) }));
   const plan = buildNetworkPlan(ctx, {
