@@ -269,7 +269,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
   test.concurrent('if an AWS account is lost, the second one restores its copies and takes over', async () => {
     const { owner, address } = seconds.account;
     const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
-    const tested = await owner.run(`ledgerhold restore test --node validator-1 ${access}`);
+    const tested = await owner.run(`ledgerhold restore test --verbose --node validator-1 ${access}`);
     expect(tested).toContain('copy-drills/validator-1/00000001.json');
     await continueInSecondVault('account');
   }, 1_800_000);

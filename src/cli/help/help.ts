@@ -21,7 +21,7 @@ export function configureHelp(program: Command, { stdout, stderr }: Streams): vo
     .addHelpText('afterAll', ({ command, error }) =>
       [
         ...formatExamples(command, getWidth(error)),
-        ...(command === program ? [...formatExitCodes(getWidth(error)), '', 'Manual:', `  ${MANUAL_FOLDER}`] : []),
+        ...(command === program ? ['', 'Manual:', `  ${MANUAL_FOLDER}`, ...formatExitCodes(getWidth(error))] : []),
       ].join('\n'),
     );
 }
