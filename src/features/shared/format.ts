@@ -10,6 +10,9 @@ export function formatMilliseconds(milliseconds: number): string {
     : `${(milliseconds / 1000).toFixed(1)} s`;
 }
 
+/** `watchOnly` as `watch-only`. */
+export const toKebabCase = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+
 /** Aligned columns, with two spaces between them. */
 export function formatTable(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];

@@ -1,4 +1,5 @@
 import { defineError } from '../../core/errors.ts';
+import { toKebabCase } from './format.ts';
 
 /** The command line or the config is wrong. */
 export const UsageError = defineError('UsageError', 'usage');
@@ -7,7 +8,7 @@ export type UsageError = InstanceType<typeof UsageError>;
 const listGivenOptions = (options: object): string[] =>
   Object.entries(options)
     .filter(([, value]) => value !== undefined)
-    .map(([name]) => `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`);
+    .map(([name]) => `--${toKebabCase(name)}`);
 
 /** Throws `UsageError` for the first of these options that is given. `why` continues the sentence after its name. */
 export function refuseOptions(options: object, why: string, remedy = 'Leave it out.'): void {

@@ -14,3 +14,11 @@ test.each([
   const result = { mode: 'bytes', secondVault, compared: [], report } as unknown as VerifyResult;
   expect(formatVerifyResult(result)[0]).toBe(verdict);
 });
+
+test('`verify` says where to find the next step for a chain that failed', () => {
+  const findings = [{ level: 'violation', code: 'ARTIFACT_MISSING', text: 'a file is missing' }];
+  const chains = [{ node: 'main', status: 'violated', findings }];
+  const report = { status: 'violated', sets: [], chains, members: [], findings: [], claimed: [], skipped: [] };
+  const result = { mode: 'bytes', compared: [], report } as unknown as VerifyResult;
+  expect(formatVerifyResult(result).at(-1)).toContain('docs/check-us.md');
+});

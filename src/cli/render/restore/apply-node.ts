@@ -1,6 +1,6 @@
 import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
 import type { NodePreviewed, NodeRestored } from '../../../features/restore/apply/targets/results.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import { formatTable, toKebabCase } from '../../../features/shared/format.ts';
 import { formatSetValidNothingChangedLine } from './apply-databases.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
@@ -22,7 +22,7 @@ export const renderRestoredNode = ({ status, plan, components, fence, statement 
   `${plan.node} is restored from ${plan.set}${status === 'incomplete' ? ', BUT SOMETHING IS MISSING' : ''}.`,
   ...components.flatMap(({ component, at, result }) => [
     `  ${component}, into the node at ${at}:`,
-    ...formatTable(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
+    ...formatTable(Object.entries(result).map(([key, text]) => [`    ${toKebabCase(key)}`, text])),
   ]),
   ...formatBulletSectionIfAny('Only the new node may send transactions:', [
     ...fence.seen,
