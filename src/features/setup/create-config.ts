@@ -13,7 +13,7 @@ import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { createMissingKeys, writeIfAbsent } from './create-keys.ts';
 import type { NewConfigJson } from './json.ts';
-import { writeRecoveryPage } from './write-page.ts';
+import { keepEarlierRecoveryPage, writeRecoveryPage } from './write-page.ts';
 
 /** The name of the example that becomes the first config, by protocol. */
 const EXAMPLES = new Map(ledgers.flatMap(({ name, example }) => (example === undefined ? [] : [[name, example]])));
@@ -69,6 +69,8 @@ export async function writeProjectFiles(
   const text = template.replace(RECIPIENT_PLACEHOLDER, recipient ?? RECIPIENT_PLACEHOLDER);
   await writeNewConfig(file, text);
   const path = (each: string) => resolveUserPath(dirname(file), each);
+  const source = { configFile: request.configFile, path, config: parse(text) };
+  await keepEarlierRecoveryPage(ctx, source);
   return {
     file,
     protocol,
@@ -79,7 +81,7 @@ export async function writeProjectFiles(
     ),
     unignored: gitignore.isNew ? [] : await findMissingLines(gitignore.file, SECRET_FILES),
     gitignore,
-    page: await writeRecoveryPage({ configFile: request.configFile, path, config: parse(text) }),
+    page: await writeRecoveryPage(source),
   };
 }
 

@@ -1,5 +1,8 @@
+import { existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { getWriteRemedy } from '../../io/file-errors.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { FileNotWritten } from '../shared/new-file.ts';
 import { formatRecoveryPage, getRecoveryPagePath, type PageSource } from '../shared/recovery-page.ts';
 
@@ -11,4 +14,14 @@ export async function writeRecoveryPage(source: PageSource): Promise<string> {
     throw new FileNotWritten(`${file} cannot be written`, remedy, { cause });
   });
   return file;
+}
+
+/** Renames the page of an earlier config with the same name: it may be the only note of where that vault is. */
+export async function keepEarlierRecoveryPage(ctx: BaseContext, source: PageSource): Promise<void> {
+  const file = getRecoveryPagePath(source);
+  if (!existsSync(file)) return;
+  let number = 1;
+  while (existsSync(`${file}.${number}`)) number++;
+  await rename(file, `${file}.${number}`);
+  ctx.report({ type: 'warning', message: `the recovery page of an earlier config is kept as ${file}.${number}` });
 }

@@ -133,6 +133,11 @@ describeWithGeth('1.17.8', 'init with an address', (binary) => {
       status: 2,
       stderr: expect.stringContaining('is not valid JSON: line 3'),
     });
+    await writeFile(join(data.path, 'rules.json'), '{ "config": {} }');
+    expect(await run(folder.path, ['init', node.url, '--genesis', join(data.path, 'rules.json')], env)).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('it has no `gasLimit`'),
+    });
     expect(await expectProtected(folder.path, [node.url], env)).toContain('client: geth');
   });
 });

@@ -34,6 +34,13 @@ describe('init', () => {
     expect(stdout).not.toContain('AGE-SECRET');
   });
 
+  test('init keeps the recovery page of an earlier config', async () => {
+    await writeFile(join(cwd, 'ledgerhold-recovery.txt'), 'the old vault');
+    expect((await init()).stderr).toContain('ledgerhold-recovery.txt.1');
+    expect(await read('ledgerhold-recovery.txt.1')).toBe('the old vault');
+    expect(await read('ledgerhold-recovery.txt')).not.toBe('the old vault');
+  });
+
   test('init reuses existing keys when it writes a second config', async () => {
     await init();
     const before = await readKeys();

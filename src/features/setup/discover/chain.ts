@@ -111,6 +111,8 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
     throw createError('is not a genesis file: it has no `config`');
   const formError = describeGenesisFormError(genesis);
   if (formError !== undefined) throw createError(`is not valid: ${formError}`);
+  if (!Object.keys(genesis).some((name) => name.toLowerCase() === 'gaslimit'))
+    throw createError('is not complete: it has no `gasLimit`');
   for await (const block of node.streamBlocks(0, 0, ctx.signal)) {
     const differing = findGenesisDifferences(genesis, block, await createKeccak256());
     if (differing.length > 0)
