@@ -13,11 +13,13 @@ export function formatVerifyResult(result: VerifyResult): string[] {
   const isShown = ({ code }: Finding) => code !== 'EXPIRED';
   const all = [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
   const snapshots = claimed.filter(({ code }) => ['SNAPSHOTS', 'VOLUMES', 'PGBACKREST'].includes(code));
+  const isOtherKey = all.some(({ level, code }) => level === 'violation' && code === 'SIGNER_UNTRUSTED');
   const hasChainFailed = [...chains, ...members].some((each) => each.status === 'violated');
   return [
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
     ...all.filter(isShown).map(({ level, code, text }) => `  ${level} ${code}: ${text}`),
-    ...(result.mode === 'structure' ? [] : formatIntactBackups(sets)),
+    ...(isOtherKey ? ['Check that this is the vault’s public key. After a key rotation, give the old one too.'] : []),
+    ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets)),
     ...(hasChainFailed ? ['What to do about each problem of a chain: docs/check-us.md'] : []),
     ...formatComparedCopies(result),
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${text}`),

@@ -64,7 +64,7 @@ export const getSlotRun = (end: SlotResult): RunResult | undefined => (end.state
 /** Retention has found kept backups whose files are missing or incomplete. */
 export const BackupDamaged = defineError('BackupDamaged', 'violation', (damaged: readonly string[]) => [
   damaged.join('; '),
-  'Run `ledgerhold verify --all`, and put back what it names from another copy. If that is impossible, as for a snapshot, run `ledgerhold prune --damaged`.',
+  'Run `ledgerhold verify --all`, and put back what it names from another copy. If that is impossible, as for a snapshot, take a newer backup and run `ledgerhold prune --damaged`.',
 ]);
 
 /** `, order verified`. Empty for a chain, which has no order: only its runs have `unfinished`. */

@@ -37,7 +37,8 @@ export const damageCheck: VaultCheck = {
 
 function toDamageFinding(node: string, { vault, seq, file, text }: Damage): CheckFinding {
   const what = `${seq === undefined ? node : formatSetId(node, seq)} is damaged${vault === 'first' ? '' : ' in the second vault'}`;
-  const otherwise = seq === undefined ? '' : ' If there is none, run `ledgerhold prune --damaged`.';
+  const otherwise =
+    seq === undefined ? '' : ' If there is none, take a newer backup and run `ledgerhold prune --damaged`.';
   const remedy = `Put the file back from another copy of the vault, and run \`ledgerhold verify --all\`.${otherwise}`;
   return { ...toFailFinding(`${what}: ${text}`, remedy), code: `${vault} ${file}` };
 }
@@ -102,7 +103,7 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
   const { seq = 0, failure, at = '' } = (await inspector.readEvidence(node)).restores.at(-1) ?? {};
   const command = formatTestCommand(node, await inspector.readRecovery(node));
   const toFinding = (set: string, why: string) =>
-    toWarnFinding(`the restore test of ${set} did not pass: ${why}`, `Mend the cause, then run ${command}.`);
+    toWarnFinding(`the restore test of ${set} did not pass: ${why}`, `Fix the cause, then run ${command}.`);
   const { name = 'no step', text = '' } = findDecidingStep(drill?.steps ?? []) ?? {};
   if (drill?.outcome === 'failed')
     return [{ ...toFinding(drill.set, `${getStepLabel(name)}: ${text}`), alarm: 'DRILL_FAILED', code: drill.endedAt }];

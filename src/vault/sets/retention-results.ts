@@ -15,7 +15,7 @@ export function toRetentionResults({ damaged }: RetentionPlan): Result[] {
   const failure = {
     name: SNAPSHOT_MISSING,
     message,
-    remedy: 'Give these backups up with `ledgerhold prune --damaged`.',
+    remedy: 'Once there is a newer backup, give these up with `ledgerhold prune --damaged`.',
   };
   return [
     ...files.map(

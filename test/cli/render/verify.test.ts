@@ -22,3 +22,11 @@ test('`verify` says where to find the next step for a chain that failed', () => 
   const result = { mode: 'bytes', compared: [], report } as unknown as VerifyResult;
   expect(formatVerifyResult(result).at(-1)).toContain('docs/check-us.md');
 });
+
+test('with the wrong public key, `verify` points to the key and does not ask for a new backup', () => {
+  const findings = [{ level: 'violation', code: 'SIGNER_UNTRUSTED', text: 'signed by another key' }];
+  const sets = [{ set: 'bank/1', status: 'violated', findings }];
+  const report = { status: 'violated', sets, chains: [], members: [], findings: [], claimed: [], skipped: [] };
+  const result = { mode: 'bytes', compared: [], report } as unknown as VerifyResult;
+  expect(formatVerifyResult(result).slice(2)).toEqual([expect.stringContaining('the vault’s public key')]);
+});

@@ -188,7 +188,7 @@ const ACTIONS: readonly [RegExp, (sim: Simulation, match: readonly string[]) => 
   [/restore plan --lost/, repairFork],
   [/verify --all/, verifyAll],
   [/doctor --node (\w+) --identity/, (sim, [, node = '']) => tryKey(sim, node)],
-  [/Mend the cause.*restore test --node (\w+)/, (sim, [, node = '']) => fixDumps(sim, node)],
+  [/Fix the cause.*restore test --node (\w+)/, (sim, [, node = '']) => fixDumps(sim, node)],
   [/prune --damaged/, giveUpDamagedBackups],
   [/backup --node (\w+)/, (sim, [, node = '']) => backUp(sim, node)],
   [

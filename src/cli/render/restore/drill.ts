@@ -32,6 +32,7 @@ export function formatDrillReport({ result, record, unrecorded, execution }: Dri
       ]),
     ),
     ...(unopened.length > 0 ? [`Not opened, so not tested: ${unopened.join(' and ')}.`] : []),
+    ...(outcome === 'failed' ? ['What to do: docs/runbooks/drill-failed.md'] : []),
     outcome === 'passed' ? `${formatRecoveryTime(rtoMilliseconds, where)} ${saved}` : saved,
   ];
 }

@@ -53,3 +53,10 @@ test.each([
   onStep({ name: 'restore participant', outcome: 'passed', milliseconds: 30_000, text: '' });
   expect(lines).toEqual(expected);
 });
+
+test('a failed restore test names its runbook', () => {
+  const result = { ...buildPassedResult('restore participant'), outcome: 'failed' as const };
+  expect(formatDrillReport({ result, record: 'drills/master/1.json' })).toContain(
+    'What to do: docs/runbooks/drill-failed.md',
+  );
+});
