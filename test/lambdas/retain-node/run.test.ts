@@ -50,14 +50,13 @@ test('the retention step’s result fits into a Step Functions state', async () 
 
 test('the retention step leaves no gap between backups longer than the ledger’s pruning window', async () => {
   const short = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 10 } };
-  const { ports } = await fixture(1, 9, 10, 18, 19);
-  const policy = { keep: { keepLast: 1, weekly: 9 }, timeZone: 'UTC' };
-  const gaps = async (protocol: typeof toyProtocol, keep: object) => {
-    const result = await run({ node }, { ...ports, lookupProtocol: () => protocol, policy: { ...policy, keep } });
-    return result.expired;
-  };
-  // Of 1, 9, 10, 18 and 19 the last alone is kept: no gap arises, since nothing older is.
-  expect(await gaps(short, { keepLast: 4 })).toEqual(['toy-1/1']);
+  // The policy keeps the last backup of each week, and these are 13 days apart.
+  const { ports } = await fixture(2, 9, 14, 15);
+  const policy = { keep: { weekly: 9 }, timeZone: 'UTC' };
+  const expire = async (protocol: typeof toyProtocol) =>
+    (await run({ node }, { ...ports, lookupProtocol: () => protocol, policy })).expired;
+  expect(await expire(short)).toEqual(['toy-1/3']);
+  expect(await expire(toyProtocol)).toEqual(['toy-1/2']);
 });
 
 test('backups signed with an old key expire only if the retention policy names that key', async () => {
