@@ -84,14 +84,13 @@ async function* decrypt(
 ): AsyncIterable<Uint8Array> {
   const { head, rest } = await splitOffHead(source, findPayloadOffset, MAX_HEADER_BYTES);
   let stream: StreamKey | undefined;
-  const createDamageError = (why: string) => new AgeDamaged(why);
   try {
-    if (head === undefined) throw createDamageError('its header is incomplete');
+    if (head === undefined) throw new AgeDamaged('its encryption header is incomplete');
     if (isKmsEnvelope(head)) throw new WrongIdentity(identities.length, KMS_ONLY_REMEDY);
     const headerEnd = head.length - NONCE_BYTES;
     const fileKey = await decryptFileKey(head.subarray(0, headerEnd), identities);
     stream = consumeFileKey(fileKey, head.subarray(headerEnd));
-    yield* decryptStream(rest, stream, createDamageError);
+    yield* decryptStream(rest, stream, (why) => new AgeDamaged(why));
   } finally {
     stream?.key.fill(0);
     // Closes the source if the header was refused. Does nothing if everything was read.
@@ -141,7 +140,7 @@ async function decryptFileKey(header: Uint8Array, identities: readonly (string |
   } catch (cause) {
     if (cause instanceof LedgerholdError) throw cause;
     if (unmatched) throw new WrongIdentity(identities.length);
-    throw new AgeDamaged('its header has changed', { cause });
+    throw new AgeDamaged('its encryption header has changed', { cause });
   }
 }
 
@@ -219,7 +218,7 @@ export const WrongIdentity = defineError(
 const KMS_ONLY_REMEDY = 'The file was encrypted on AWS without recipients: use --identity kms.';
 
 export const AgeDamaged = defineError('AgeDamaged', 'violation', (why: string, options?: ErrorOptions) => [
-  `the age file is damaged: ${why}`,
+  why,
   'Use the copy in the second vault, or an older backup: `ledgerhold verify --all` shows which are intact.',
   options,
 ]);

@@ -62,12 +62,10 @@ export async function* decryptStream(
   let number = 0;
   for await (const { bytes, last } of splitIntoFixedChunks(source, CHUNK_BYTES + TAG_BYTES)) {
     const size = bytes.length - TAG_BYTES;
-    if (size < 0) throw createDamageError(`it ends in the middle of chunk ${number}`);
-    if (size === 0 && number > 0) throw createDamageError(`chunk ${number} is empty`);
+    if (size < 0 || (size === 0 && number > 0)) throw createDamageError('its encrypted content has a wrong length');
     const plain = decryptChunk(streamKey, nonces(last), bytes);
-    if (plain === undefined) {
-      throw createDamageError(`chunk ${number} has changed${last ? ', or the chunks after it are missing' : ''}`);
-    }
+    if (plain === undefined)
+      throw createDamageError(`its encrypted content has changed${last ? ', or its end is missing' : ''}`);
     if (size > 0) yield plain;
     detachChunkBuffer(plain);
     number += 1;

@@ -147,7 +147,7 @@ export async function requireSetBySelector(vault: Vault, selector: string, node?
   if (another !== undefined) throw new NoSuchSet(selector, [], candidates);
   const known: string[] = [];
   for (const each of nodes) for (const seq of await listManifestSeqs(vault, each)) known.push(formatSetId(each, seq));
-  throw new NoSuchSet(node === undefined ? selector : `${selector} of ${node}`, known);
+  throw new NoSuchSet(node === undefined || selector.includes('/') ? selector : `${selector} of ${node}`, known);
 }
 
 export interface StoredReceipts {

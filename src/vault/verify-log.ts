@@ -217,8 +217,7 @@ export async function verifyDocumentSignature(
     return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];
   if (checked === 'wrong')
     return [createViolation('SIGNATURE_WRONG', key, `the signature of ${key} does not match its bytes`)];
-  if (trust.size > 0)
-    return [createViolation(SIGNER_UNTRUSTED, key, `${key} is signed by ${signer}, which no given key endorses`)];
+  if (trust.size > 0) return [createViolation(SIGNER_UNTRUSTED, key, `${key} is signed by an unknown key, ${signer}`)];
   const text = `${key}: no public key was given, so its signature cannot be verified`;
   return [{ level: 'unknown', code: 'NO_PUBLIC_KEY', about: key, text }];
 }

@@ -10,13 +10,11 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
   const all = report.checks.flatMap(({ check, findings }) => findings.map((finding) => ({ ...finding, check })));
   const causes = all.filter(({ check, level }) => check.id === 'databases' && level === 'fail');
   const repeated = all.filter((finding) => !isVerbose && causes.some((cause) => isCausedBy(finding, cause)));
+  const counted = all.filter((finding) => !repeated.includes(finding));
   // A node that `doctor` has started again is no detail.
-  const shown = all
-    .filter((finding) => !repeated.includes(finding))
-    .filter(
-      ({ level, text, remedy }) =>
-        isVerbose || level !== 'ok' || remedy !== undefined || report.restarted.includes(text),
-    );
+  const shown = counted.filter(
+    ({ level, text, remedy }) => isVerbose || level !== 'ok' || remedy !== undefined || report.restarted.includes(text),
+  );
   const lines = WORST_SEVERITY_FIRST.map((severity) => shown.filter(({ level }) => level === severity)).flatMap(
     (findings) => [
       ...(findings.length === 0 ? [] : ['']),
@@ -31,12 +29,12 @@ export function formatDoctorReport(report: DoctorReport, isVerbose: boolean): st
     ],
   );
   const counts = WORST_SEVERITY_FIRST.flatMap((severity) => {
-    const count = all.filter(({ level }) => level === severity).length;
+    const count = counted.filter(({ level }) => level === severity).length;
     return count === 0 ? [] : [formatCount(count, ...SUMMARY_LABELS[severity])];
   });
   const verdict = `${report.status === 'HEALTHY' ? 'Healthy' : 'NEEDS ATTENTION'}: ${counts.join(', ')}`;
   if (repeated.length > 0)
-    lines.push('', `Not shown: ${formatCount(repeated.length, 'check')} that a database error affects.`);
+    lines.push('', `${formatCount(repeated.length, 'more check')} could not pass because of the database error.`);
   return [`${verdict}${isVerbose ? '' : ' (--verbose lists all)'}.`, ...lines];
 }
 

@@ -5,19 +5,19 @@ import type { Comparison } from '../../core/sets/positions.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
 import type { MemberReport } from '../../vault/members/verify-deliveries.ts';
+import { FILE_CODES } from '../../vault/verify/recorded-damage.ts';
 import type { SetReport } from '../../vault/verify/verify.ts';
 
 /** The verdict, each problem, and what was not checked. */
 export function formatVerifyResult(result: VerifyResult): string[] {
-  const { status, sets, chains, members, findings, claimed, skipped } = result.report;
-  const isShown = ({ code }: Finding) => code !== 'EXPIRED';
-  const all = [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
+  const { status, sets, chains, members, claimed, skipped } = result.report;
+  const all = listFindings(result);
   const snapshots = claimed.filter(({ code }) => ['SNAPSHOTS', 'VOLUMES', 'PGBACKREST'].includes(code));
   const isOtherKey = all.some(({ level, code }) => level === 'violation' && code === 'SIGNER_UNTRUSTED');
   const hasChainFailed = [...chains, ...members].some((each) => each.status === 'violated');
   return [
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
-    ...all.filter(isShown).map(({ level, code, text }) => `  ${level} ${code}: ${text}`),
+    ...all.filter(({ code }) => code !== 'EXPIRED' && code !== 'BLOCKS_COMMITTED').map(formatFinding),
     ...(isOtherKey ? ['Check that this is the vault’s public key. After a key rotation, give the old one too.'] : []),
     ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets)),
     ...(hasChainFailed ? ['What to do about each problem of a chain: docs/check-us.md'] : []),
@@ -25,6 +25,13 @@ export function formatVerifyResult(result: VerifyResult): string[] {
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${text}`),
   ];
 }
+
+const listFindings = ({ report: { sets, chains, members, findings } }: VerifyResult): Finding[] =>
+  [...sets, ...chains, ...members].flatMap((each) => each.findings).concat(findings);
+
+/** The manual explains a finding by its code. */
+export const formatFinding = ({ level, code, text }: Finding): string =>
+  `  ${level === 'violation' ? 'problem' : level}: ${text} [${code}]`;
 
 /** One line for each backup, chain and member. */
 export function formatVerifyDetails(result: VerifyResult): string[] {
@@ -35,6 +42,7 @@ export function formatVerifyDetails(result: VerifyResult): string[] {
     `vault ${result.vault}`,
     ...sets.flatMap((set) => formatSetReport(set, mode === 'structure')),
     ...chains.map((chain) => formatChainReport(chain, mode === 'structure' || mode === 'without-chain-files')),
+    ...listFindings(result).flatMap(({ code, text }) => (code === 'BLOCKS_COMMITTED' ? `          ${text}` : [])),
     ...members.map(formatMemberReport),
     ...formatSecondVaultLine(result),
     ...heads.map(({ node, seq, sha256 }) => `head of ${node}: ${seq}, ${sha256}`),
@@ -79,8 +87,9 @@ function formatSuccess({ mode, secondVault, report: { sets, chains, members, cla
   return `Verified ${what} (${bytes} read${mode === 'deep' ? ', contents checked' : ''}).${hint}`;
 }
 
-/** `FAILED: problems in 1 of 3 backups (validator-1/3)`. */
-function formatProblems({ vault, secondVault, report }: VerifyResult): string {
+/** `FAILED: damaged files in 1 of 3 backups (validator-1/3)`. */
+function formatProblems(result: VerifyResult): string {
+  const { vault, secondVault, report } = result;
   const describe = <T extends { status: Status }>(all: readonly T[], noun: string, getName: (each: T) => string) => {
     const names = all.filter(({ status }) => status !== 'proven').map(getName);
     const shown = names.length > 5 ? [...names.slice(0, 5), '…'] : names;
@@ -93,7 +102,10 @@ function formatProblems({ vault, secondVault, report }: VerifyResult): string {
     ...(secondVault?.findings.some(({ level }) => level !== 'note') === true ? ['the second vault'] : []),
   ];
   const what = parts.length === 0 ? `the vault ${vault}` : LIST.format(parts);
-  return report.status === 'violated' ? `FAILED: problems in ${what}.` : `UNKNOWN: could not verify ${what}.`;
+  if (report.status !== 'violated') return `UNKNOWN: could not verify ${what}.`;
+  const violations = listFindings(result).filter(({ level }) => level === 'violation');
+  const isDamage = violations.length > 0 && violations.every(({ code }) => FILE_CODES.test(code));
+  return `FAILED: ${isDamage ? 'damaged files' : 'problems'} in ${what}.`;
 }
 
 /** The next step for each node with a backup that failed. */

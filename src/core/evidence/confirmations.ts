@@ -17,7 +17,8 @@ const confirm = (what: string, at: string, now: Date, staleSeconds: number): Con
 
 export function judgeRead(evidence: Evidence, extent: Extent, now: Date): Confirmation {
   const at = getReadAt(evidence, extent)?.toISOString();
-  if (at === undefined) return { state: 'never', text: 'seq' in extent ? 'not read yet' : 'not all files read yet' };
+  if (at === undefined)
+    return { state: 'never', text: 'seq' in extent ? 'backup not verified yet' : 'not all files verified yet' };
   return confirm('read', at, now, 'seq' in extent ? STALE_SECONDS.read : STALE_SECONDS.chainRead);
 }
 

@@ -13,7 +13,7 @@ import type { Check } from './check.ts';
 /** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
 export const positionsCheck: Check = {
   id: 'positions',
-  title: 'positions',
+  title: 'fork check',
   reportsOnNodes: true,
   run: async (ctx) => {
     const live = await ctx.readLivePositions();

@@ -88,9 +88,9 @@ export const canton: Protocol = {
       'stated policy: synchronizers usually prune their sequencers after 30 days, and a node that is further behind cannot ' +
       'catch up (no API shows the real limit)',
     loses: [
-      'everything after the backup that no sequencer has any more',
+      'transactions since the backup that the synchronizer can no longer send to the node',
       'local configuration since the backup: synchronizer connections, users, uploaded packages, repairs, party replication',
-      'rejections that were not delivered yet; ledger offsets may differ from the old ones',
+      'the errors of rejected commands that no app has read yet',
     ],
     buildStartSteps,
     findHealthProblem,
@@ -107,10 +107,10 @@ export const canton: Protocol = {
     },
     after: [
       'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
-      'Submit commands again only when the synchronizer time is later than the stop plus the ledger-time tolerance.',
+      'Submit no commands until the node has caught up to a minute (the ledger-time tolerance) past its stop: it could accept duplicates.',
       'Repeat the configuration since the backup: synchronizer connections and users.',
-      'Reset applications to the restored offsets, or let them continue by record time for each synchronizer.',
-      'Read the body of /health and send a ping: the status stays 200 for some seconds before a forked node crashes.',
+      'Ledger offsets may have changed: restart your apps from the restored offsets, or by record time for each synchronizer.',
+      'Test the node with a ping, and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.',
     ],
   },
   everyHours: 4,

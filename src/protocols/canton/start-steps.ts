@@ -41,7 +41,7 @@ export function buildStartSteps(parts: readonly RestoredPart[]): StartSteps {
     after: [
       step(
         `upload each DAR that was added since the backup${packages}`,
-        'use dars.upload with vetAllPackages = false, because the synchronizer has the vetting',
+        'use dars.upload with vetAllPackages = false, because these Daml packages are already approved on the synchronizer',
       ),
       ...keySteps,
       step(

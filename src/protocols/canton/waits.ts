@@ -27,7 +27,7 @@ export const deduplicationWaits: readonly Wait[] = [
   {
     id: 'later-timestamp',
     role: 'participant',
-    text: 'submit commands again only after it has seen a time of the synchronizer that is later than its stop by more than the ledger-time tolerance',
+    text: 'submit commands again only after it has received an event dated more than the ledger-time tolerance after its stop',
     // Canton's default for `ledgerTimeRecordTimeTolerance`.
     seconds: 60,
     queries: [

@@ -20,7 +20,7 @@ const MAX_DAMAGES_SHOWN = 20;
 
 export const damageCheck: VaultCheck = {
   id: 'damage',
-  title: 'files that were read',
+  title: 'damaged files',
   needs: 'vault',
   alarm: 'SET_DAMAGED',
   run: async (node, inspector) => {
@@ -69,7 +69,7 @@ export const keyCheck: VaultCheck = {
 /** Warns of what was never done, or long ago. */
 export const confirmationsCheck: VaultCheck = {
   id: 'confirmations',
-  title: 'evidence',
+  title: 'last tested',
   needs: 'vault',
   run: async (node, inspector) => {
     const recovery = await inspector.readRecovery(node);

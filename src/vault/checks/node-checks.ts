@@ -60,7 +60,8 @@ export const restorableCheck: VaultCheck = {
     if (newest === undefined) {
       if (schedule?.enabled === false) return [];
       const isLate = schedule?.enabled === true && !isExpected && !isRecent(schedule.since);
-      return [{ ...toWarnFinding(`${name} has no backup yet`, remedy), ...(isLate && { alarm: 'RPO_EXCEEDED' }) }];
+      const advice = `${remedy} If it had backups, the vault was moved or deleted: put it back first.`;
+      return [{ ...toWarnFinding(`${name} has no backup yet`, advice), ...(isLate && { alarm: 'RPO_EXCEEDED' }) }];
     }
     if (usable === undefined) {
       const text = `${name} cannot be restored: ${rejection?.text}`;

@@ -85,10 +85,10 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
     .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
     .map(({ node }) => node);
   return selectApplicableLimits(
-    [older > 0, 'SETS', `the files of ${formatCount(older, 'other backup')}: \`--all\` reads them`],
+    [older > 0, 'SETS', `the files of ${formatCount(older, 'other backup')}. Add --all to read them.`],
     [!isWhole, 'HISTORIES', 'chain backups and deliveries to members: run `verify` without naming a backup'],
     [!isRead, 'BYTES', 'the contents of backups and chain files: `verify` without `--quick` reads them'],
-    [files > 0, 'CHAIN_FILES', `${formatCount(files, 'chain file')}: \`--all\` reads them`],
+    [files > 0, 'CHAIN_FILES', `${formatCount(files, 'chain file')}. Add --all to read them.`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],
     [
       isRead && chainFiles && unsealed.length > 0,

@@ -21,7 +21,7 @@ export async function listRecordedDamage(vault: Vault, evidence: Evidence, repor
 }
 
 /** Findings about one file of a backup that no key, config or clock of the verifier can cause. */
-const FILE_CODES = /^(?:ARTIFACT_(?:MISSING|CUT)|RECEIPT_(?:MISSING|CHANGED)|BYTES_CHANGED|DUMP_DAMAGED)$/;
+export const FILE_CODES = /^(?:ARTIFACT_(?:MISSING|CUT)|RECEIPT_(?:MISSING|CHANGED)|BYTES_CHANGED|DUMP_DAMAGED)$/;
 
 /** Reports the damage that a verification has found, also without reading a file to its end. */
 export function reportDamagedFiles(vault: Vault, { sets, chains }: Pick<VerifyReport, 'sets' | 'chains'>): void {

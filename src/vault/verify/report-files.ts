@@ -81,7 +81,7 @@ export async function verifyReportFiles(
     const text = `${about}: no public key was given, so its signer cannot be verified`;
     findings.push({ level: 'unknown', code: 'NO_PUBLIC_KEY', about, text });
   } else if (!trustedFingerprints.has(signer.fingerprint))
-    fail(SIGNER_UNTRUSTED, `${about} is signed by ${signer.fingerprint}, which no given key endorses`);
+    fail(SIGNER_UNTRUSTED, `${about} is signed by an unknown key, ${signer.fingerprint}`);
   return { document, findings };
 }
 

@@ -62,8 +62,8 @@ describe('verify --dumps', () => {
   test('verify --dumps says which dumps would fork the network, and by how much', async () => {
     const { exit, stdout } = await runCli(['verify', '--dumps', 'b-participant', 'b-sequencer'], { cwd });
     expect(exit).toBe(1);
-    expect(stdout).toMatch(/violation POSITIONS_VIOLATED: b-participant .* is 5\.569876 s ahead of b-sequencer/);
-    expect(stdout).toMatch(/\nVIOLATED: do not restore/);
+    expect(stdout).toMatch(/problem: b-participant .* is 5\.569876 s ahead of b-sequencer.* \[POSITIONS_VIOLATED]/);
+    expect(stdout).toMatch(/^VIOLATED: do not restore/);
   });
 
   test.each([

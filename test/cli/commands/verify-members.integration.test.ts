@@ -53,7 +53,7 @@ describe('verify of a vault with members', () => {
     const json = (await prove('--json')).json();
     await writeFile(join(cwd, receipt), whole);
     expect(stdout).toMatch(
-      /^FAILED: problems in 1 of 2 members \(bank-b\)\.\n {2}violation DOCUMENT_DAMAGED: deliveries\/bank-b\/00000001.json/m,
+      /^FAILED: problems in 1 of 2 members \(bank-b\)\.\n {2}problem: deliveries\/bank-b\/00000001.json.* \[DOCUMENT_DAMAGED]$/m,
     );
     expect(exit).toBe(1);
     expect(json).toMatchObject({

@@ -10,11 +10,17 @@ const OTHERS = {
   disk: { level: 'warn', text: 'nearly full' },
 };
 
-function listShownChecks(findings: object, isVerbose: boolean): string[] {
+function format(findings: object, isVerbose: boolean): string[] {
   const checks = Object.entries(findings).map(([id, finding]) => ({ check: { id, title: id }, findings: [finding] }));
-  const lines = formatDoctorReport({ checks, restarted: [] } as unknown as DoctorReport, isVerbose);
-  return lines.flatMap((line) => /^(?:fail|unknown|warn) +(\w+)/.exec(line)?.[1] ?? []);
+  return formatDoctorReport({ checks, restarted: [] } as unknown as DoctorReport, isVerbose);
 }
+
+const listShownChecks = (findings: object, isVerbose: boolean): string[] =>
+  format(findings, isVerbose).flatMap((line) => /^(?:fail|unknown|warn) +(\w+)/.exec(line)?.[1] ?? []);
+
+test('doctor counts only the warnings that it shows', () => {
+  expect(format({ databases: DATABASES, ...OTHERS }, false)[0]).toContain(': 1 problem, 1 warning (');
+});
 
 test('doctor reports a wrong database password once, unless --verbose is given', () => {
   expect(listShownChecks({ databases: DATABASES, ...OTHERS }, false)).toEqual(['databases', 'disk']);

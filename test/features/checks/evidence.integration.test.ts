@@ -1,4 +1,4 @@
-import { readdir, rm, writeFile } from 'node:fs/promises';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
 import { Assessment } from '../../../src/core/findings.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
@@ -51,6 +51,16 @@ describe('recorded results of commands', () => {
     expect((await site.cli('doctor', '--verbose')).stdout).toMatch(/^ok +vault /m);
   });
 
+  test('if the vault’s folder is gone, `status` and `backup` say that it may have been moved', async () => {
+    await using site = await openFakeSite();
+    await site.backUpUsers();
+    const later = await site.cli('backup', '--slot', 'later');
+    expect(later).toMatchObject({ exit: 0, stdout: expect.not.stringContaining('moved') });
+    await rename(site.resolve('vault'), site.resolve('elsewhere'));
+    expect((await site.cli('status')).stdout).toContain('the vault was moved or deleted');
+    expect((await site.cli('backup')).stdout).toMatch(/first backup in .*the vault was moved or deleted/);
+  });
+
   test('a damaged backup is not chosen until its file is repaired', async () => {
     await using site = await openFakeSite();
     await site.backUpNodes((await site.backUpUsers()).node);
@@ -58,6 +68,9 @@ describe('recorded results of commands', () => {
     expect((await extract(site, '--to', 'first')).exit).toBe(1);
     expect(await readStatus(site)).toMatchObject({ exit: 1, backup: 'users/1', alarms: ['SET_DAMAGED'] });
     expect((await site.cli('list')).stdout).toMatch(/^users\/1 .* verified.*\nusers\/2 .* DAMAGED/m);
+    expect((await site.cli('show', 'users/2')).stdout).toMatch(/^users\/2 is DAMAGED/);
+    expect((await site.cli('show', 'users/1')).stdout).not.toContain('DAMAGED');
+    expect((await site.cli('verify', '--all')).stdout).toMatch(/^FAILED: damaged files in 1 of 2 backups/);
     expect((await extract(site, '--to', 'second')).json()).toMatchObject({ set: 'users/1' });
     expect((await site.cli('report', '--out', 'audit')).stdout).toMatch(/not met +Backups are intact/i);
     await putBack();

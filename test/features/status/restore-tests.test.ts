@@ -42,7 +42,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
     inProgress: undefined,
     leftDatabases: { answer: [] },
   };
-  const rows = formatNodeStatus(node, now, true).filter((line) => /^ +(restore|later) test /.test(line));
+  const rows = formatNodeStatus(node, now, true).filter((line) => /^ +(newer )?restore test /.test(line));
   return { rows: rows.map((row) => row.trim().replaceAll(/ +/g, ' ')), json: toNodeStatusJson(node) };
 }
 
@@ -53,7 +53,7 @@ test('an inconclusive restore test does not hide the previous one and its failur
   const { rows, json } = await shown({ outcome: 'failed', steps: wrong }, { outcome: 'unknown', steps: quota });
   expect(rows).toEqual([
     'restore test failed, toy-1/1, 2 days ago: open identities: it is cut',
-    'later test unknown, toy-1/1, 1 day ago: restore the snapshots: InstanceQuotaExceeded',
+    'newer restore test unknown, toy-1/1, 1 day ago: restore the snapshots: InstanceQuotaExceeded',
   ]);
   expect(json).toMatchObject({ drill: { outcome: 'failed' }, laterDrill: { outcome: 'unknown' } });
 });

@@ -209,7 +209,7 @@ describe('the deduplication of a restored participant', () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
     const { stdout } = await cli(...awaiting);
     expect(stdout).toContain('Commands can be submitted again');
-    expect(stdout).toContain('is at 2026-11-21T08:01:30.000000Z, needs more than 2026-11-21T08:01:00.000000Z');
+    expect(stdout).toContain('has reached 2026-11-21T08:01:30.000000Z, and must pass 2026-11-21T08:01:00.000000Z');
   });
 
   test('`restore await-dedup` lists the synchronizers to which the participant is not connected', async () => {
@@ -239,8 +239,8 @@ describe('the deduplication of a restored participant', () => {
       },
     });
     expect(ended.exit).toBe(130);
-    expect(ended.stderr).toContain('needs more than 2026-11-21T08:02:00.000000Z');
-    expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
+    expect(ended.stderr).toContain('must pass 2026-11-21T08:02:00.000000Z');
+    expect(ended.stderr).not.toContain('must pass 2026-11-21T08:00:00.000000Z');
   });
 
   test('`restore await-dedup` reports an unknown result before Canton 3.6', async () => {

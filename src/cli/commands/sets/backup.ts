@@ -53,6 +53,9 @@ export async function runBackupCommand(
     observeCaptures: async (components) => createCaptureProgress(await cli.progress(components)),
     ...overrides,
   });
+  const { vault, manifest, outcome } = result.kind === 'set' ? result.set : result.chain;
+  const isFirst = outcome === 'sealed' && manifest.value.seq === 1;
+  const firstHint = `This is its first backup in ${vault.url}. If it had others, the vault was moved or deleted.`;
   return {
     exit: BACKUP_EXITS[result.status],
     code: result.status,
@@ -60,7 +63,7 @@ export async function runBackupCommand(
     schema: NodeBackupJson,
     text: [
       ...formatNodeBackup(result, performance.now() - startedAt),
-      ...(hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : []),
+      ...(isFirst ? [firstHint] : hasLocalRetention(ctx, options.node) ? [RETENTION_HINT] : []),
     ],
     details: formatNodeBackupDetails(result),
   };

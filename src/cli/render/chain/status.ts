@@ -45,7 +45,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
       ...buildDrillRows(chain, now, isVerbose),
       ...chain.damaged.map(({ text }) => ['DAMAGED', text]),
       ...chain.running.map((lease) => ['running', formatActiveRun(lease, now)]),
-      ['failed', failed && formatFailedRun(failed, now)],
+      ['failed', failed && formatFailedRun(failed, now, isVerbose)],
     ]),
   ];
 }

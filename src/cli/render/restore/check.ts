@@ -35,6 +35,6 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
 /** Formats a progress line: the ledger time that a source has reached, and the time it must pass to end the wait. */
 export function formatWaitProgress({ source, reached, needed, isOver }: WaitProgress): string {
   if (reached <= 0n) return `not yet: ${source} has not reported a time`;
-  const times = `${formatIsoMicroseconds(reached) ?? reached}, needs more than ${formatIsoMicroseconds(needed) ?? needed}`;
-  return `${isOver ? 'done' : 'not yet'}: ${source} is at ${times}`;
+  const times = `${formatIsoMicroseconds(reached) ?? reached}, and must pass ${formatIsoMicroseconds(needed) ?? needed}`;
+  return `${isOver ? 'done' : 'not yet'}: the time of ${source} has reached ${times}`;
 }

@@ -22,16 +22,24 @@ export const formatCommandSectionIfAny = (title: string, steps: readonly Command
 /** zsh runs a pasted comment as a command, so it must have no special characters. */
 const toShellSafeComment = (text: string): string => `# ${text.replaceAll(';', ',').replaceAll(/[`'"$&|<>()\\]/g, '')}`;
 
-export const formatForeseenFixCommands = (
+export function formatForeseenFixCommands(
   foreseen: NonNullable<NetworkPlan['foreseen']>,
   phaseRelativeToRestore: 'before' | 'after',
-): string[] =>
-  formatCommandSectionIfAny(
-    PREFLIGHT_TITLES[phaseRelativeToRestore],
-    foreseen
-      .filter((each) => each.when === phaseRelativeToRestore)
-      .map(({ component, what, why, make }) => ({
-        run: make,
-        why: `${component}: ${what}: ${why}`,
-      })),
-  );
+): string[] {
+  const items = foreseen.filter(({ when }) => when === phaseRelativeToRestore);
+  // What no SQL can mend has only comments as its statement.
+  const { advice = [], sql = [] } = Object.groupBy(items, ({ make }) => (/^(?!--)/m.test(make) ? 'sql' : 'advice'));
+  return [
+    ...formatBulletSectionIfAny(
+      'The restore needs:',
+      advice.map(
+        ({ component, what, why, make }) =>
+          `${what}, for ${component}: ${why}. ${make.replaceAll(/\n?^-- /gm, ' ').trim()}`,
+      ),
+    ),
+    ...formatCommandSectionIfAny(
+      PREFLIGHT_TITLES[phaseRelativeToRestore],
+      sql.map(({ component, what, why, make }) => ({ run: make, why: `${component} needs ${what}: ${why}` })),
+    ),
+  ];
+}

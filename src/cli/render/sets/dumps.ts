@@ -1,9 +1,11 @@
 import { type Comparison, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { DumpsResult } from '../../../features/verify/verify-dumps.ts';
+import { formatFinding } from '../verify.ts';
 
 export function formatDumpsResult({ nodes, status, comparisons, findings }: DumpsResult): string[] {
   return [
+    VERDICTS[status],
     ...formatTable(
       nodes.map(({ about, reading: { role, identity, counters, readsFrom } }) => [
         role,
@@ -15,12 +17,11 @@ export function formatDumpsResult({ nodes, status, comparisons, findings }: Dump
       ]),
     ),
     ...comparisons.filter(({ difference }) => BigInt(difference) <= 0n).map(formatInOrderLagLine),
-    ...findings.flatMap(({ level, code, text, remedy }, at) => [
-      `${level} ${code}: ${text}`,
+    ...findings.flatMap((finding, at) => [
+      formatFinding(finding),
       // Consecutive findings with the same remedy show it once.
-      ...(findings[at + 1]?.remedy === remedy ? [] : [`  ${remedy}`]),
+      ...(findings[at + 1]?.remedy === finding.remedy ? [] : [`    ${finding.remedy}`]),
     ]),
-    VERDICTS[status],
   ];
 }
 

@@ -14,18 +14,19 @@ import type { SetDetails } from '../../../features/status/sets/details.ts';
 import { formatHistoryFiles } from '../chain/history.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 
-/** Versions, recipients and the ledger’s other facts are shown only with `isVerbose`. */
+/** Positions, versions, recipients and the ledger’s other facts are shown only with `isVerbose`. */
 export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean): string[] {
   const { receipts } = set;
   const { value } = set.manifest;
+  const order = value.waves.map((wave) => wave.join(' + ')).join(' → ');
   const areIdentitiesAbsent = findIdentitiesAbsence(value) !== undefined;
   return [
+    ...(set.isDamaged === true ? [`${set.id} is DAMAGED: \`ledgerhold status\` says why, and what to do.`] : []),
     ...formatTable([
       ...buildSealRows(set, now),
-      ['state', set.tombstone === undefined ? 'kept' : `expired: ${set.tombstone.value.reasons.join('; ')}`],
-      ['backup order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['order check', value.verdict.status === 'proven' ? 'passed' : value.verdict.status],
-      ['time span', `all parts were started within ${formatSeconds(value.spreadSeconds)}`],
+      ...(set.tombstone === undefined ? [] : [['expired', set.tombstone.value.reasons.join('; ')]]),
+      ['database order', `${order}, ${value.verdict.status === 'proven' ? 'verified' : 'NOT verified'}`],
+      ...(isVerbose ? [['time span', `all parts were started within ${formatSeconds(value.spreadSeconds)}`]] : []),
       ...buildAbsentIdentitiesRows(value),
       ...buildSignerRows(set),
       // The facts of a component, `component.name`, are shown with its receipt.
@@ -96,7 +97,7 @@ function formatComponent(
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
       ...(predecessors.length === 0 ? [] : [['  after', predecessors.join(', ')]]),
       ...artifacts.map((artifact) => ['  file', formatArtifact(artifact, notes)]),
-      ...buildReadingRows(reading),
+      ...(isVerbose || reading?.status === 'unknown' ? buildReadingRows(reading) : []),
       ...(isVerbose ? facts.map(([name, text]) => [`  ${name}`, text]) : []),
     ]),
   ];

@@ -24,16 +24,17 @@ export function formatOverdueSuffix({ overdue, lastFailure }: Pick<NodeStatus, '
 export const formatActiveRun = ({ slot, fence, at }: Lease, now: Date): string =>
   `backup for ${slot}, attempt ${fence}, last heartbeat ${formatTimeAgo(at, now)}`;
 
-export const formatFailedRun = ({ slot, at, error }: Lease, now: Date): string =>
-  `backup for ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}: ${error?.message}`;
+/** Without `isVerbose`, the cause is left to the findings. */
+export const formatFailedRun = ({ slot, at, error }: Lease, now: Date, isVerbose: boolean): string =>
+  `backup for ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}${isVerbose ? `: ${error?.message}` : ''}`;
 
 /** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
-function formatDrill(drill: DrillRecord, now: Date): string {
+function formatDrill(drill: DrillRecord, now: Date, isVerbose: boolean): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
   const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
   if (outcome !== 'passed') {
     const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
-    return `${ended}: ${getStepLabel(name)}: ${text}`;
+    return isVerbose ? `${ended}: ${getStepLabel(name)}: ${text}` : ended;
   }
   const took =
     rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
@@ -50,9 +51,10 @@ export function buildDrillRows(
   isVerbose: boolean,
 ): StatusRow[] {
   const isRoutine = drill === undefined || (drill.outcome === 'passed' && listUnopenedComponents(drill).length === 0);
+  const text = drill === undefined ? NO_DRILL : formatDrill(drill, now, isVerbose);
   return [
-    ...(isRoutine && !isVerbose ? [] : [['restore test', drill === undefined ? NO_DRILL : formatDrill(drill, now)]]),
-    ['later test', laterDrill && formatDrill(laterDrill, now)],
+    ['restore test', isRoutine && !isVerbose ? undefined : text],
+    ['newer restore test', laterDrill && formatDrill(laterDrill, now, true)],
   ];
 }
 
@@ -73,6 +75,6 @@ export function formatSummary(
 
 export const buildRecoveryRows = ({ recovery }: Pick<NodeStatus, 'recovery'>, now: Date): StatusRow[] => [
   ['restorable', recovery && formatRecovery(recovery)],
-  ['evidence', recovery && formatConfirmations(recovery)],
+  ['last tested', recovery && formatConfirmations(recovery)],
   ['next run', recovery && formatNextRun(recovery, now)],
 ];

@@ -125,7 +125,7 @@ function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean): Sta
       executionsError === undefined ? undefined : `${executionsError}; running work is known only from the vault`,
     ],
     ...node.running.map((lease) => ['running', `${formatActiveRun(lease, now)}, ${lease.holder}`]),
-    ['failed', failed && formatFailedRun(failed, now)],
+    ['failed', failed && formatFailedRun(failed, now, isVerbose)],
     ['may send', takeover && describeTakeover(takeover)],
     ['senders', holders && formatKeyHolders(holders)],
     ['restored', isVerbose ? restored && describeRestoreEntry(restored) : undefined],

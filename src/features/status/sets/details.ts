@@ -1,6 +1,7 @@
+import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
 import { listVaultSubfolderNames, readReceipts, requireSetBySelector } from '../../../vault/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { type ReadableSet, toReadableSet } from './list.ts';
+import { isKnownDamaged, type ReadableSet, toReadableSet } from './list.ts';
 import { checkSignaturesIfKeysGiven } from './signatures.ts';
 
 export interface SetDetailsRequest {
@@ -30,7 +31,10 @@ export async function readSetDetails(ctx: VaultContext, request: SetDetailsReque
     receipts.set(component, await readReceipts(vault, { start: start.key, end: end.key }));
   }
   const signatures = await checkSignaturesIfKeysGiven(ctx, [set]);
-  return { ...toReadableSet(set, signatures?.get(set.id)), receipts };
+  const { value } = set.manifest;
+  const evidence = await readEvidenceWithKeys(vault, [], value.node, ctx.clock.now());
+  const isDamaged = set.tombstone === undefined && isKnownDamaged(evidence, value);
+  return { ...toReadableSet(set, signatures?.get(set.id)), receipts, isDamaged };
 }
 
 /** The config's only node, if the config's vault has it. That vault may also have the nodes of other configs. */

@@ -1,5 +1,7 @@
 import { explainFailedTest, listDamage } from '../../../core/evidence/queries.ts';
+import type { Evidence } from '../../../core/evidence/record.ts';
 import type { Finding } from '../../../core/proof.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
 import { listFullLabels } from '../../../core/sets/pgbackrest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { memoize } from '../../../io/async/memoize.ts';
@@ -23,7 +25,7 @@ export interface ReadableSet extends StoredSet {
   readonly isStillStored?: true;
   /** Its volume snapshots and pgBackRest backups that are gone, or could not be looked up. Only in a list. */
   readonly physical?: readonly Finding[];
-  /** An earlier read or restore test has found it damaged. Only in a list. */
+  /** An earlier read or restore test has found it damaged. */
   readonly isDamaged?: boolean;
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
@@ -65,9 +67,7 @@ export async function listVaultSets(ctx: VaultContext, request: SetListRequest =
   for (const set of stored.filter(isReadable).filter(({ tombstone }) => tombstone === undefined)) {
     const { value } = set.manifest;
     physical.set(set, await verifyPhysical(value));
-    const evidence = await readEvidence(value.node);
-    if (listDamage(evidence, value).length > 0 || explainFailedTest(evidence, value.seq, listFullLabels(value)))
-      damaged.add(set);
+    if (isKnownDamaged(await readEvidence(value.node), value)) damaged.add(set);
   }
   const sets = stored.map((set): ListedSet => {
     if (isReadable(set))
@@ -105,6 +105,10 @@ export const toReadableSet = (set: StoredSet, signature: SignatureStatus | undef
   state: set.tombstone === undefined ? 'kept' : 'expired',
   signature,
 });
+
+export const isKnownDamaged = (evidence: Evidence, manifest: Manifest): boolean =>
+  listDamage(evidence, manifest).length > 0 ||
+  explainFailedTest(evidence, manifest.seq, listFullLabels(manifest)) !== undefined;
 
 export const isDataGone = ({ physical = [] }: ReadableSet): boolean =>
   physical.some(({ level }) => level === 'violation');
