@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { lstat, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import { findPlaceholders } from '../../config/placeholders.ts';
 import { assertOnlyVaultFiles, FolderTaken } from '../../local/foreign-files.ts';
@@ -120,14 +120,21 @@ async function findMissingLines(file: string, lines: readonly string[]): Promise
   return lines.filter((line) => !present.includes(line) && !present.includes(`/${line}`));
 }
 
-/** Picks a folder next to the config: `./vault`, unless it has other files. Rejects with `FolderTaken`. */
+/** Keeps the files of several configs in one folder apart: `b-` for b.yaml, and nothing for ledgerhold.yaml. */
+export function getFilePrefix(configFile: string): string {
+  const name = basename(configFile).replace(/\.ya?ml$/, '');
+  return name === 'ledgerhold' ? '' : `${name.replace(/[^\w.-]/g, '-')}-`;
+}
+
+/** Picks a folder next to the config: `./vault` with its prefix, unless that has other files. Rejects with `FolderTaken`. */
 export async function chooseUnoccupiedVaultFolder(file: string): Promise<string> {
+  const name = `${getFilePrefix(file)}vault`;
   try {
-    await assertOnlyVaultFiles(join(dirname(file), 'vault'));
-    return './vault';
+    await assertOnlyVaultFiles(join(dirname(file), name));
+    return `./${name}`;
   } catch (error) {
     if (!(error instanceof FolderTaken)) throw error;
   }
-  await assertOnlyVaultFiles(join(dirname(file), 'ledgerhold-vault'));
-  return './ledgerhold-vault';
+  await assertOnlyVaultFiles(join(dirname(file), `ledgerhold-${name}`));
+  return `./ledgerhold-${name}`;
 }

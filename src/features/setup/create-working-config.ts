@@ -7,6 +7,7 @@ import { parseConfig } from '../../config/parse.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/input-limits.ts';
 import { NetworkName } from '../../core/names.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { listToolFolders } from '../../io/postgres/tool-folder.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
@@ -19,6 +20,7 @@ import { openStore, parseVaultLocation } from '../shared/vaults.ts';
 import {
   assertConfigAbsent,
   chooseUnoccupiedVaultFolder,
+  getFilePrefix,
   RECIPIENT_PLACEHOLDER,
   toNewConfigJson,
   writeProjectFiles,
@@ -60,12 +62,13 @@ export async function createWorkingConfig(
   await assertConfigAbsent(file);
   if (request.network !== undefined && !NetworkName.safeParse(request.network).success)
     throw new UsageError('--network is not a valid name', 'Write up to 40 lower-case letters, digits and hyphens.');
-  const discovery = await discover(ctx, request);
+  const discovery = prefixFiles(await discover(ctx, request), getFilePrefix(file));
   const vault =
     request.vault === undefined
       ? { folder: await chooseUnoccupiedVaultFolder(file) }
       : parseVaultLocation(request.vault, ctx.resolvePath('.'));
-  if (vault.folder !== undefined && !relative(path(vault.folder), file).startsWith('..'))
+  const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
+  if (vaultFolder !== undefined && !relative(vaultFolder, file).startsWith('..'))
     throw new UsageError('the config and its keys would be inside the vault', 'Give --vault a folder of its own.');
   const { vault: opened, probe } = await openStore(vault, { path });
   if (request.vault !== undefined) await probe(false);
@@ -76,7 +79,6 @@ export async function createWorkingConfig(
   const template = formatConfig(request.network ?? discovery.network, vault, discovery);
   const files = await omitPresentFiles(discovery.files, path);
 
-  const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
   // systemd does not start a service whose writable folder is missing.
   for (const folder of [dirname(file), vaultFolder ?? []].flat()) await createFolder(folder);
   if (files.some(([name]) => name.includes(SECRETS_FOLDER))) {
@@ -93,20 +95,31 @@ export async function createWorkingConfig(
   return {
     ...toNewConfigJson(written),
     found: [...discovery.found],
-    unit: await writeServiceUnit(ctx, file, vaultFolder),
+    unit: await writeServiceUnit(ctx, file, vaultFolder, discovery.sockets),
     missingPostgres: await offerMissingPostgres(ctx, discovery.postgresVersions),
   };
 }
 
 function discover(ctx: DiscoveryContext, request: DiscoveryRequest): Promise<Discovery> {
-  const addresses = [...new Set(request.addresses.map((each) => each.trim().replace(/^jdbc:/, '')))];
+  const cleaned = request.addresses
+    .map((each) => each.trim().replace(/^["'`‘“](.*)["'`’”]$/s, '$1'))
+    .map((each) => each.replace(/^(?:jdbc:)?(\w+:)/i, (_, scheme: string) => scheme.toLowerCase()));
+  const getKey = (each: string) => (each.startsWith('http') && normalizeServerUrl(each)) || each;
+  const addresses = [...new Map(cleaned.map((each) => [getKey(each), each])).values()];
   const databases = addresses.filter((each) => /^postgres(ql)?:\/\//.test(each));
-  const web = addresses.filter((each) => /^https?:\/\//i.test(each));
+  const web = addresses.filter((each) => /^https?:\/\//.test(each));
   if (databases.length + web.length < addresses.length) {
     const remedy = 'Write a database like postgres://USER@HOST:5432, and a node like http://HOST:8545.';
     throw new UsageError('an address does not begin with postgres://, http:// or https://', remedy);
   }
   return databases.length > 0 ? discoverCanton(ctx, request, databases, web) : discoverChain(ctx, request, web);
+}
+
+/** Keeps the secrets and the genesis apart from those of another config in the same folder. */
+function prefixFiles(discovery: Discovery, prefix: string): Discovery {
+  const rename = (name: string) => (discovery.files.has(name) ? name.replace(/[^/]+$/, `${prefix}$&`) : name);
+  const nodes = JSON.parse(JSON.stringify(discovery.nodes), (_, value) => rename(value));
+  return { ...discovery, nodes, files: new Map([...discovery.files].map(([name, text]) => [rename(name), text])) };
 }
 
 const HEADER = ` Every key is explained in ${MANUAL_FOLDER}/config.md. Paths are relative to this file.
@@ -155,9 +168,11 @@ async function offerMissingPostgres(ctx: DiscoveryContext, versions: readonly nu
   const installed = await listToolFolders(['pg_dump', 'initdb', 'postgres'], undefined, ctx.childEnv);
   const missing = versions.filter((version) => !installed.some(({ major }) => major === version));
   if (missing.length === 0) return [];
-  const answer = await ctx.ask?.(
-    `Backups and restore tests need PostgreSQL ${missing.join(', ')}. Download it? [Y/n] `,
-  );
+  const question = `Backups and restore tests need PostgreSQL ${missing.join(', ')}. Download it? [Y/n] `;
+  // The config is written, so Ctrl-D only means no.
+  const answer = await ctx.ask?.(question).catch((error: unknown) => {
+    if (!(error instanceof UsageError)) throw error;
+  });
   if (answer === undefined || !/^(y|$)/i.test(answer)) return missing;
   try {
     await installPostgres(ctx, { versions: missing.map(String) });

@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { BaseContext } from '../shared/context.ts';
 import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/package-root.ts';
+import { getFilePrefix } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
 import { SECRETS_FOLDER } from './discover/discovery.ts';
 
@@ -19,11 +20,12 @@ export async function writeServiceUnit(
   { actor, childEnv, report }: BaseContext,
   configFile: string,
   vaultFolder: string | undefined,
+  sockets: readonly string[] = [],
 ): Promise<string | null> {
   const folder = dirname(configFile);
   const command = [process.execPath, join(PACKAGE_ROOT, 'dist/ledgerhold.js'), 'serve', '--config', configFile];
   const writable = ['/var/lib/ledgerhold', ...(vaultFolder === undefined ? [] : [vaultFolder])];
-  const isInTemp = [...command, ...writable].some((path) => /^(\/var)?\/tmp\//.test(path));
+  const isInTemp = [...command, ...writable, ...sockets].some((path) => /^(\/var)?\/tmp(\/|$)/.test(path));
   const settings: Readonly<Record<string, string>> = {
     Documentation: `file:${escapeSpecifiers(encodeURI(join(MANUAL_FOLDER, 'serve.md')))}`,
     ExecStart: command.map((word) => quote(word).replaceAll('$', '$$$$')).join(' '),
@@ -38,10 +40,7 @@ export async function writeServiceUnit(
   const unit = example
     .slice(example.indexOf('[Unit]'))
     .replace(/^(\w+)=.*$/gm, (line, key: string) => (key in settings ? `${key}=${settings[key]}` : line));
-  const name = basename(configFile)
-    .replace(/\.ya?ml$/, '')
-    .replace(/[^\w.-]/g, '-');
-  const file = join(folder, `${name === 'ledgerhold' ? name : `ledgerhold-${name}`}.service`);
+  const file = join(folder, `${`ledgerhold-${getFilePrefix(configFile)}`.slice(0, -1)}.service`);
   if ((await writeIfAbsent(file, unit)) || (await readFile(file, 'utf8').catch(() => '')) === unit) return file;
   const message = `${file} was left as it is. Check that it has ReadWritePaths=${settings['ReadWritePaths']}`;
   report({ type: 'warning', message });

@@ -1,6 +1,7 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import { hasRows, hasTable } from '../tables.ts';
 import { canton } from './canton.ts';
+import { NODE_TABLE } from './positions.ts';
 import { readAppSourceParticipants } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
 
@@ -10,6 +11,10 @@ export interface Recognized {
   readonly identity: string | null;
   /** The participants that an app reads from. */
   readonly readsFrom: readonly string[];
+  /** Why a backup of the database could not be verified. */
+  readonly problem: string | undefined;
+  /** The schemas that have a node. */
+  readonly schemas: readonly string[];
 }
 
 /** A sequencer's database may have an orderer's rows too, so the sequencer comes first. */
@@ -29,5 +34,7 @@ export function recognizeDatabase(facts: Facts): Recognized | undefined {
   if (role === undefined) return undefined;
   const reading = canton.positions.read(role, facts);
   const { readsFrom = [] } = role === 'app' ? readAppSourceParticipants(facts) : {};
-  return { role, identity: reading.status === 'known' ? reading.identity : null, readsFrom };
+  const schemas = (facts[NODE_TABLE] ?? []).flatMap((each) => ('rows' in each && each.rows[0] ? each.schema : []));
+  if (reading.status !== 'known') return { role, identity: null, readsFrom, schemas, problem: reading.reason };
+  return { role, identity: reading.identity, readsFrom, schemas, problem: undefined };
 }

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { APP_DATABASE, PARTICIPANT_DATABASE } from '../../../src/cli/demo/network/engines.ts';
 import { startValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
+import { findDatabases } from '../../../src/features/setup/discover/databases.ts';
+import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
   createTempFolder,
   describeWithGeth,
@@ -12,8 +14,9 @@ import {
   startDevGeth,
 } from '../../support/chain/geth.ts';
 import { PROGRAM, waitForResult } from '../../support/cli/fixture.ts';
+import { createTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { startToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
+import { SCHEMA, startToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
 import { connectPostgres, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
 
 const start = (cwd: string, args: string[], env = {}) =>
@@ -81,6 +84,34 @@ describeWithPostgres('init with an address', () => {
     await admin.end();
     const { stderr } = await run(folder.path, ['init', plain, '--vault', 'other']);
     expect(stderr).toContain('ledgerhold.service was left as it is');
+  });
+
+  test('init names what would make the first backup fail, and asks again for a mistyped password', async () => {
+    await using stack = new AsyncDisposableStack();
+    const server = stack.adopt(await startThrowawayPostgres({}), (each) => each.stop());
+    const connect = async (name: string) => stack.adopt(await connectPostgres(server.url(name)), (each) => each.end());
+    await (await connect('postgres')).query('CREATE DATABASE node');
+    const admin = await connect('node');
+    await admin.query(`${SCHEMA.participant} CREATE ROLE reader LOGIN PASSWORD 'right';
+      REVOKE CONNECT ON DATABASE postgres FROM PUBLIC`);
+    const { port } = new URL(server.url('node'));
+    const answers = ['wrong', 'right'];
+    const ctx = { ...createTestContext({ cwd: '/', env: {} }), ask: async () => answers.shift() ?? '' };
+    const address = `postgres://reader:right@127.0.0.1:${port}`;
+    const find = (...addresses: string[]) => findDatabases(ctx, addresses, undefined);
+
+    await expect(find(address)).rejects.toMatchObject({ remedy: expect.stringContaining('Name the node’s database') });
+    const grant = { remedy: expect.stringContaining('GRANT pg_read_all_data TO "reader";') };
+    await expect(find(`${address}/node`)).rejects.toMatchObject(grant);
+    await admin.query('GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader; CREATE TABLE added (id int)');
+    await expect(find(`${address}/node`)).rejects.toThrow('reader may not read public.added in the database node');
+    await admin.query('GRANT pg_read_all_data TO reader');
+    expect(await find(`postgres://reader@localhost:${port}/node`, `${address}/node`)).toHaveLength(1);
+    expect(answers).toEqual([]);
+
+    const second = SCHEMA.participant.replaceAll("'par", "'second");
+    await admin.query(`CREATE SCHEMA other; SET search_path = other; ${second}`);
+    await expect(find(`${address}/node`)).rejects.toThrow('has several nodes, in the schemas other, public');
   });
 
   test('a user who owns the database but may not create others gets one warning from doctor, and a note', async () => {

@@ -1,14 +1,20 @@
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { identityToRecipient } from 'age-encryption';
+import { createAsk } from '../../../src/cli/ask.ts';
 import { type ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
 import { findPlaceholders } from '../../../src/config/placeholders.ts';
 import { PROTOCOLS_WITH_EXAMPLE } from '../../../src/features/setup/create-config.ts';
+import { writeServiceUnit } from '../../../src/features/setup/service-unit.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { createTestContext } from '../../support/context.ts';
 import { captureRejection } from '../../support/errors.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -47,7 +53,7 @@ describe('init', () => {
     const { json } = await init('-c', 'second.yaml', '--json');
     expect(json()['keys']).toMatchObject([{ isNew: false }, { isNew: false }, { isNew: false }]);
     expect(await readKeys()).toEqual(before);
-    expect(await read('second.yaml')).toBe(await read('ledgerhold.yaml'));
+    expect(await read('second.yaml')).toBe((await read('ledgerhold.yaml')).replace('./vault', './second-vault'));
   });
 
   test('init keeps the public key of a lost signing key, and says what to do with it', async () => {
@@ -129,4 +135,73 @@ describe('placeholders in a generated config', () => {
   ])('no unfilled config placeholders are reported in %s', (text) => {
     expect(listPaths(text)).toEqual([]);
   });
+});
+
+describe('init with a chain’s address', () => {
+  async function startNode() {
+    const genesis = { config: { chainId: 7, clique: { period: 1, epoch: 30_000 } }, gasLimit: null };
+    await writeFile(join(cwd, 'genesis.json'), JSON.stringify(genesis));
+    return startFakeEthereumNode({ blocks: (await buildToyChain([{}])).blocks, chainId: 7 });
+  }
+
+  test('init refuses a genesis with another chainId, and says why it cannot read one', async () => {
+    await using node = await startNode();
+    await writeFile(join(cwd, 'other.json'), (await read('genesis.json')).replace('7', '8'));
+    expect(await init(node.url, '--genesis', 'other.json')).toMatchObject({
+      exit: 2,
+      stderr: expect.stringContaining('its chainId is not 7'),
+    });
+    expect((await init(node.url, '--genesis', 'typo.json')).stderr).toContain('no such file');
+  });
+
+  test('init warns if the geth on PATH is too new for a Clique chain', async () => {
+    await using node = await startNode();
+    const initWithGeth = async (version: string) => {
+      await writeFile(join(cwd, 'geth'), `#!/bin/sh\necho Version: ${version}-stable\n`, { mode: 0o755 });
+      return runCli(['init', node.url, '-c', `${version}.yaml`], { cwd, env: { PATH: `${cwd}:/usr/bin:/bin` } });
+    };
+    expect((await initWithGeth('1.17.8')).stderr).toMatch(/is geth 1\.17\.8.*Install geth 1\.13\.15.*restore\.binary/);
+    expect(await initWithGeth('1.13.15')).toMatchObject({ exit: 0, stderr: '' });
+  });
+
+  test('init accepts quotes and capitals in an address, and counts a repeated address once', async () => {
+    await using node = await startNode();
+    const { json } = await init(`"${node.url.toUpperCase()}"`, `${node.url}/`, '--json');
+    expect(json()['found']).toMatchObject([{ parts: [new URL(node.url).host] }]);
+  });
+
+  test('a second config in a folder gets its own vault and secrets', async () => {
+    await using node = await startNode();
+    await init(`${node.url}/first-key`);
+    expect(await init(`${node.url}/second-key`, '-c', 'b.yaml')).toMatchObject({ exit: 0 });
+    expect(parseConfig('', await read('b.yaml'))).toMatchObject({
+      vault: { folder: './b-vault' },
+      nodes: [{ monitor: { rpc: { file: './ledgerhold-secrets/b-chain-node-1' } } }],
+    });
+    expect(await read('ledgerhold-secrets/b-chain-node-1')).toContain('second-key');
+    expect(await read('ledgerhold-b.service')).toContain('b-vault');
+  });
+});
+
+test.each([
+  ['Ctrl-C', '\x03', 'interrupted by SIGINT'],
+  ['Ctrl-D', '\x04', 'the input ended without an answer'],
+])('%s at a question ends init with its own message', async (_, key, message) => {
+  const input = new PassThrough();
+  const answer = createAsk(input, new PassThrough(), new AbortController().signal)('Address: ');
+  input.write(key);
+  await expect(answer).rejects.toThrow(message);
+});
+
+test('the service can see a database’s socket in /tmp', async () => {
+  // Outside /tmp, because a config there turns PrivateTmp off too.
+  const folder = await mkdtemp('/dev/shm/ledgerhold-unit-');
+  try {
+    const unit = await writeServiceUnit(createTestContext({ cwd }), join(folder, 'ledgerhold.yaml'), undefined, [
+      '/tmp',
+    ]);
+    expect(await readFile(unit ?? '', 'utf8')).toMatch(/^PrivateTmp=no$/m);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
 });

@@ -17,6 +17,8 @@ export interface EthereumNodeOptions {
   readonly finalized?: number;
   /** Default: that of the dialect's client. */
   readonly version?: string;
+  /** Default: `eth_chainId` is not available. */
+  readonly chainId?: number;
   readonly limits?: Limits;
   /** How long a fault of silence lasts. Default 30,000. */
   readonly silenceMs?: number;
@@ -86,7 +88,8 @@ export async function startFakeEthereumNode(options: EthereumNodeOptions): Promi
   function answers(calls: readonly Call[]): object[] {
     let bytes = 0;
     return calls.flatMap((call) => {
-      const own = answer(call);
+      const hasChainId = call.method === 'eth_chainId' && options.chainId !== undefined;
+      const own = hasChainId ? { result: `0x${options.chainId.toString(16)}` } : answer(call);
       if (own === undefined) return [];
       bytes += JSON.stringify(own).length;
       const over = bytes > (limits.answerBytes ?? Number.POSITIVE_INFINITY);

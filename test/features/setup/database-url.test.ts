@@ -13,11 +13,20 @@ test.each([
     'postgresql://db/p?currentSchema=public&user=canton&password=a%26b&sslmode=require',
     { password: 'a&b', sslMode: 'require' },
   ],
+  ['postgresql://db/p?user=canton&currentSchema=other&ssl=false', { database: 'p', sslMode: 'prefer' }],
+  ['postgres://canton:a?b@db/p?connect_timeout=5&application_name=x', { database: 'p', password: 'a?b' }],
+  ['postgres://canton@db/p?ssl=true&sslrootcert=/ca.pem', { sslMode: 'verify-full', sslRootCert: '/ca.pem' }],
+  ['postgres://canton@db?dbname=p&password=secret', { database: 'p', password: 'secret' }],
+  ['postgres://canton@/p?host=/tmp&port=5433', { host: '/tmp', port: 5433, database: 'p' }],
+  ['postgresql:///?host=/run/postgresql&port=5433&user=canton', { host: '/run/postgresql', port: 5433 }],
 ])('init understands the database address %s', (address, expected) => {
   expect(parseConnection({ url: toDatabaseUrl(address) })).toMatchObject({ host: 'db', user: 'canton', ...expected });
 });
 
-test('init refuses an address that names a schema other than public', () => {
-  const url = toDatabaseUrl('postgresql://db/participant?user=canton&currentSchema=other');
-  expect(() => parseConnection({ url })).toThrow('currentSchema is not supported');
+test.each([
+  ['postgres://canton@db/p?ssl=true', 'names no root certificate'],
+  ['postgres://canton@db/p?sslcert=client.pem', 'sslcert is not supported'],
+  ['postgresql://db/p?ssl=false', 'it has no user'],
+])('init refuses the database address %s', (address, why) => {
+  expect(() => parseConnection({ url: toDatabaseUrl(address) })).toThrow(why);
 });

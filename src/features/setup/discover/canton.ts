@@ -55,7 +55,10 @@ export async function discoverCanton(
   const [, hint = 'canton', namespace = ''] = databases.find(({ identity }) => identity)?.identity?.split('::') ?? [];
   const words = `${hint.slice(0, 30)} ${namespace.slice(4, 12)}`.toLowerCase().match(/[a-z0-9]+/g) ?? ['canton'];
   const postgresVersions = [...new Set(databases.map(({ major }) => major))];
-  return { protocol: nodes[0]?.protocol ?? 'canton', network: words.join('-'), nodes, files, found, postgresVersions };
+  const hosts = request.via === undefined ? databases.map(({ url }) => parseConnection({ url }).host) : [];
+  const sockets = hosts.filter((host) => host.startsWith('/'));
+  const protocol = nodes[0]?.protocol ?? 'canton';
+  return { protocol, network: words.join('-'), nodes, files, found, postgresVersions, sockets };
 }
 
 /** A sequencer and its members must be backed up in order, so they are one node. Other participants are one each. */

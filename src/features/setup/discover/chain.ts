@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../../core/json.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
@@ -8,11 +8,17 @@ import { readTextFile } from '../../../io/text-file.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import { CLIENTS, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
 import { toRpcEndpoint } from '../../../protocols/ethereum/nodes/address.ts';
+import { callOne } from '../../../protocols/ethereum/nodes/calls.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
 import { findGenesisDifferences } from '../../../protocols/ethereum/restore/genesis-check.ts';
+import { LAST_PRE_POS_GETH } from '../../../protocols/ethereum/restore/geth-versions.ts';
+import { findLiveRulesDifferingFromGenesis } from '../../../protocols/ethereum/restore/rules.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { systemRetryTiming } from '../../../protocols/retry.ts';
+import { requireClientBinary } from '../../restore/apply/chain/client.ts';
+import { requireCompatibleClientBinary } from '../../restore/apply/chain/compatible-client.ts';
+import { ClientTooNew } from '../../restore/apply/chain/errors.ts';
 import { createHttpCalls } from '../../shared/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
@@ -25,7 +31,7 @@ export async function discoverChain(
   request: DiscoveryRequest,
   [first = '', ...others]: readonly string[],
 ): Promise<Discovery> {
-  const { client, node, genesisHash } = await inspectNode(ctx, first, request.protocol);
+  const { client, node, genesisHash, chainId } = await inspectNode(ctx, first, request.protocol);
   for (const url of others) {
     const other = await inspectNode(ctx, url, client);
     if (other.genesisHash !== genesisHash)
@@ -34,19 +40,21 @@ export async function discoverChain(
         'Give the nodes of one chain.',
       );
   }
-  const program = client === 'besu' ? 'besu' : 'geth';
-  if (!ctx.childEnv['PATH']?.split(delimiter).some((folder) => existsSync(join(folder, program)))) {
-    const message = `Restore tests need the client, and ${program} is not on PATH. Install it, or name it as \`restore.binary\`.`;
-    ctx.report({ type: 'warning', message });
-  }
   const files = new Map<string, string>();
   const validators = [first, ...others].map((url, index) => {
     const name = `node-${index + 1}`;
     // A login, a path or a query may have a key.
     return { name, rpc: /^https?:\/\/[^/?#@]*\/?$/i.test(url) ? url : addSecret(files, `chain-${name}`, url) };
   });
-  const genesis = await readGenesis(ctx, request.genesis, node);
-  if (genesis !== undefined) files.set(GENESIS, genesis);
+  const genesis = await readGenesis(ctx, request.genesis, node, chainId);
+  if (genesis !== undefined) files.set(GENESIS, genesis.text);
+  const binary = CLIENT_COMMANDS[client].program;
+  const found = genesis && requireCompatibleClientBinary(client, { binary, genesis: genesis.path }, ctx.childEnv);
+  await (found ?? requireClientBinary(binary, ctx.childEnv)).catch((error: unknown) => {
+    const wanted = error instanceof ClientTooNew ? `geth ${LAST_PRE_POS_GETH}` : 'the client';
+    const message = `Restore tests cannot run: ${getErrorMessage(error)}. Install ${wanted}, and put its path into the config as \`restore.binary\`.`;
+    ctx.report({ type: 'warning', message });
+  });
   const config = { name: 'chain', protocol: 'ethereum', client, enabled: true, monitor: { rpc: validators[0]?.rpc } };
   return {
     protocol: 'ethereum',
@@ -68,10 +76,8 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   const { host = 'the node' } = URL.parse(url.replace(/\/\/.*@/s, '//')) ?? {};
   const endpoint = toRpcEndpoint({ name: host, url });
   const http = createHttpCalls(signal, { maxBytes: RPC_BODY_BYTES }).http([endpoint.url]);
-  const batch = await createJsonRpcClient({ ...endpoint, http })(
-    [{ method: 'web3_clientVersion', params: [] }],
-    signal,
-  ).catch((error: unknown) => {
+  const rpc = createJsonRpcClient({ ...endpoint, http });
+  const batch = await rpc([{ method: 'web3_clientVersion', params: [] }], signal).catch((error: unknown) => {
     if (!(error instanceof RpcRefused)) throw error;
     throw new NodeNotFound(
       error.message,
@@ -87,11 +93,14 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   }
   const node = openChainNode({ ...endpoint, ...systemRetryTiming, client, http });
   const [genesisHash = ''] = await node.fetchHashes([0], signal);
-  return { client, node, genesisHash };
+  const connection = { name: host, rpc, retryTiming: systemRetryTiming };
+  // A proxy may refuse this call, and backups do not need it.
+  const id = await callOne(connection, { method: 'eth_chainId', params: [] }, signal).catch(() => ({}));
+  return { client, node, genesisHash, chainId: 'result' in id ? id.result : undefined };
 }
 
 /** No node serves its genesis file, and a restore starts from it. */
-async function readGenesis(ctx: DiscoveryContext, given: string | undefined, node: ChainNode) {
+async function readGenesis(ctx: DiscoveryContext, given: string | undefined, node: ChainNode, chainId: unknown) {
   const file =
     given ?? (existsSync(ctx.resolvePath(GENESIS)) ? GENESIS : await ctx.ask?.('Path of the chain’s genesis file: '));
   if (file === undefined || file === '') {
@@ -102,8 +111,8 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
   }
   const createError = (why: string) =>
     new UsageError(`the genesis ${file} ${why}`, 'Give the genesis file that the nodes run with: --genesis FILE.');
-  const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch(() => {
-    throw createError('cannot be read');
+  const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch((error: unknown) => {
+    throw createError(`cannot be read: ${getErrorMessage(error)}`);
   });
   const genesis = tryParseJson(text);
   if (genesis === undefined) throw createError(`is not valid JSON: ${describeJsonError(text)}`);
@@ -113,10 +122,13 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
   if (formError !== undefined) throw createError(`is not valid: ${formError}`);
   if (!Object.keys(genesis).some((name) => name.toLowerCase() === 'gaslimit'))
     throw createError('is not complete: it has no `gasLimit`');
+  // Block 0 does not depend on the chain id.
+  if (findLiveRulesDifferingFromGenesis(genesis, { chainId }).length > 0)
+    throw createError(`belongs to another chain: its chainId is not ${Number(chainId)}, which ${node.name} has`);
   for await (const block of node.streamBlocks(0, 0, ctx.signal)) {
     const differing = findGenesisDifferences(genesis, block, await createKeccak256());
     if (differing.length > 0)
       throw createError(`belongs to another chain: ${differing.join(', ')} differ from block 0`);
   }
-  return text;
+  return { text, path: ctx.resolvePath(file) };
 }

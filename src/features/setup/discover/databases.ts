@@ -1,10 +1,12 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import { encodeUrlPassword, parseConnection } from '../../../io/postgres/connection.ts';
-import { WrongPassword } from '../../../io/postgres/errors.ts';
+import { BadPostgresSource, DatabaseNotReadable, LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
+import { quoteIdentifier } from '../../../io/postgres/quote.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../../../io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../io/postgres/sessions/session.ts';
-import type { Session } from '../../../io/postgres/sessions/session-port.ts';
+import type { Session, SqlRow } from '../../../io/postgres/sessions/session-port.ts';
 import { assertNotReplica } from '../../../io/postgres/sessions/snapshot.ts';
+import { listUnreadableObjects } from '../../../io/postgres/sessions/unreadable.ts';
 import { canton } from '../../../protocols/canton/canton.ts';
 import { type Recognized, recognizeDatabase } from '../../../protocols/canton/recognize.ts';
 import { type DiscoveryContext, NodeNotFound } from './discovery.ts';
@@ -17,14 +19,16 @@ export interface DiscoveredDatabase extends Recognized {
 }
 
 interface Inspected extends DiscoveredDatabase {
-  /** Host, port and name. */
+  /** The server's start time and the database's name: the same for every address of the database. */
   readonly key: string;
+  readonly server: string;
   readonly isWanted: boolean;
   readonly isInUse: boolean;
 }
 
 const LIST_DATABASES = `SELECT datname, current_setting('server_version_num')::int / 10000,
-  EXISTS (SELECT FROM pg_stat_activity a WHERE a.datid = d.oid AND a.usesysid IS NOT NULL AND a.application_name <> 'ledgerhold')
+  EXISTS (SELECT FROM pg_stat_activity a WHERE a.datid = d.oid AND a.usesysid IS NOT NULL AND a.application_name <> 'ledgerhold'),
+  extract(epoch FROM pg_postmaster_start_time())
   FROM pg_database d WHERE datallowconn AND NOT datistemplate ORDER BY datname`;
 
 /**
@@ -46,10 +50,35 @@ export async function findDatabases(
   const unique = [...new Map([...wanted, ...linked].map((each) => [each.key, each])).values()];
   const copies = Map.groupBy(unique, (each) => (each.identity === null ? each.key : `${each.role} ${each.identity}`));
   const chosen = [...copies.values()].map(chooseCopyInUse);
+  for (const { name, url, major, problem, schemas } of chosen) {
+    await assertReadable(ctx, url, via, major);
+    if (problem === undefined) continue;
+    if (schemas.length > 1)
+      throw new NodeNotFound(
+        `the database ${name} has several nodes, in the schemas ${schemas.join(', ')}`,
+        'Move each node into a database of its own: a backup and a restore cover a whole database.',
+      );
+    ctx.report({ type: 'warning', message: `The database ${name} cannot give a verified backup now: ${problem}.` });
+  }
   const omitted = inspected.filter(({ key }) => !chosen.some((each) => each.key === key));
   for (const { name, role } of new Map(omitted.map((each) => [each.key, each])).values())
     ctx.report({ type: 'warning', message: `The ${role} database ${name} is left out: it will not be backed up.` });
   return chosen;
+}
+
+/** `pg_dump` stops at the first object that its user may not read. */
+async function assertReadable(ctx: DiscoveryContext, url: string, via: string | undefined, major: number) {
+  const objects = await listUnreadableObjects(
+    { url, ...(via !== undefined && { via }) },
+    { environment: ctx.childEnv },
+  );
+  if (objects.length === 0) return;
+  const { user, database } = parseConnection({ url, ...(via !== undefined && { via }) });
+  const grant = `GRANT ${major < 14 ? 'THEIR_OWNER' : 'pg_read_all_data'} TO ${quoteIdentifier(user)};`;
+  throw new DatabaseNotReadable(
+    `${user} may not read ${objects.slice(0, 3).join(', ')}${objects.length > 3 ? ' and more' : ''} in the database ${database}`,
+    `Use the node’s own user, or let a superuser run \`${grant}\` Row-level security also needs BYPASSRLS, and large objects need their owner.`,
+  );
 }
 
 const getOwner = ({ identity, readsFrom }: Recognized): string => identity ?? readsFrom.join();
@@ -62,25 +91,48 @@ function chooseCopyInUse(copies: readonly Inspected[]): Inspected {
   const [chosen, second] = copies.length === 1 ? copies : copies.filter(({ isInUse }) => isInUse);
   if (chosen !== undefined && second === undefined) return chosen;
   throw new NodeNotFound(
-    `the databases ${copies.map(({ name }) => name).join(', ')} belong to the same ${copies[0]?.role}`,
+    `the databases ${copies.map(({ name, server }) => `${name} at ${server}`).join(', ')} belong to the same ${copies[0]?.role}`,
     'Give the address of each database that the node uses, as in postgres://USER@HOST/DATABASE.',
   );
 }
 
-/** Also accepts JDBC's form, with the login as parameters. Without a database, the URL names `postgres`. */
+/** A database's address with the login in its parameters, as in JDBC; and with the login before the host. */
+const ADDRESS_FORMS = [
+  /^(\w+:\/\/)()([^@/?]*)([^@?]*)\?((?:.*&)?(?:user|password)=.*|[^@]*)$/s,
+  /^(\w+:\/\/)(.*)@([^@/?]*)([^@?]*)(?:\?([^@]*))?$/s,
+];
+
+/** These tune the node's own connections. The schema does not matter, because a backup has them all. */
+const IGNORED_PARAMETER =
+  /^(application_?name|(current)?schema|(connect|login|socket)_?timeout|(tcp)?keepalive.*|prepareThreshold|reWriteBatchedInserts)$/i;
+
+/** Converts libpq's and JDBC's addresses to the config's. Without a database, the URL names `postgres`. */
 export function toDatabaseUrl(address: string): string {
-  const [, scheme, server, query = ''] = /^(\w+:\/\/)([^@?]*)\?((?:.*&)?(?:user|password)=.*)$/s.exec(address) ?? [];
-  const parameters = new URLSearchParams(query);
-  const login = ['user', 'password'].map((name) => encodeURIComponent(parameters.get(name) ?? '')).join(':');
-  for (const name of ['user', 'password', 'ApplicationName']) parameters.delete(name);
-  parameters.delete('currentSchema', 'public');
-  const url =
-    scheme === undefined
-      ? address
-      : `${scheme}${login}@${server}${parameters.size > 0 ? `?${parameters.toString()}` : ''}`;
-  return encodeUrlPassword(
-    url.replace(/^(.*@[^@?]*)\/(\?[^@]*)?$/s, '$1$2').replace(/^(.*@[^/?@]*)(\?[^@]*)?$/s, '$1/postgres$2'),
+  const [, scheme, login = '', server = '', path = '', query] =
+    ADDRESS_FORMS.map((form) => form.exec(address)).find(Boolean) ?? [];
+  if (scheme === undefined) return address;
+  const parameters = new URLSearchParams(
+    [...new URLSearchParams(query)].filter(([name]) => !IGNORED_PARAMETER.test(name)),
   );
+  const [user, password, port, dbname, ssl] = ['user', 'password', 'port', 'dbname', 'ssl'].map((name) => {
+    const value = parameters.get(name);
+    parameters.delete(name);
+    return value === null ? undefined : encodeURIComponent(value);
+  });
+  // As in JDBC, `ssl` verifies the server, and `ssl=false` is the default.
+  if (ssl !== undefined && !/^(false|0)$/i.test(ssl) && !parameters.has('sslmode'))
+    parameters.set('sslmode', 'verify-full');
+  if (parameters.get('sslmode')?.startsWith('verify') && !parameters.has('sslrootcert'))
+    throw new BadPostgresSource(
+      'the database’s address asks to verify the server, but names no root certificate',
+      'Add sslrootcert=FILE to its parameters, or set sslmode=require to encrypt without verifying.',
+    );
+  const [name, ...secret] = login.split(':');
+  // A URL has no port without a host. `host=` takes precedence over this one.
+  const host = port === undefined ? server : `${server.replace(/:\d+$/, '') || 'localhost'}:${port}`;
+  const database = dbname ?? (path.replace(/^\/|\/$/g, '') || 'postgres');
+  const rest = parameters.size > 0 ? `?${parameters.toString().replaceAll('%2F', '/')}` : '';
+  return encodeUrlPassword(`${scheme}${user ?? name}:${password ?? secret.join(':')}@${host}/${database}${rest}`);
 }
 
 async function inspectServer(ctx: DiscoveryContext, address: string, via: string | undefined): Promise<Inspected[]> {
@@ -94,42 +146,50 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
       await session.close();
     }
   };
-  const list = (url: string) =>
+  const given = toDatabaseUrl(address);
+  const { host, port, user, database, password } = parse(given);
+  const logIn = (url: string, asked = 0): Promise<{ url: string; rows: SqlRow[] }> =>
     withSession(url, async (session) => {
       await assertNotReplica(session, parse(url));
       return { url, rows: await session.queryRows(LIST_DATABASES) };
-    });
-  const given = toDatabaseUrl(address);
-  const { host, port, user, database, password } = parse(given);
-  const first =
-    password === undefined ? setPassword(given, ctx.childEnv['PGPASSWORD']?.replace(/[\r\n]+$/, '') ?? '') : given;
-  const { url: login, rows } = await list(first)
-    .catch(async (error: unknown) => {
-      if (!(error instanceof WrongPassword) || ctx.ask === undefined) throw error;
-      return list(setPassword(given, await ctx.ask(`Password of ${user} at ${host}: `, { isSecret: true })));
-    })
-    .catch((error: unknown) => {
+    }).catch(async (error: unknown) => {
+      if (database === 'postgres' && error instanceof LedgerholdError && error.message.includes('database "postgres"'))
+        throw new LoginRefused(
+          error.message,
+          'Name the node’s database in the address: postgres://USER@HOST/DATABASE.',
+        );
       if (!(error instanceof WrongPassword)) throw error;
-      throw new WrongPassword(error.message, 'Check the user, and give its password in PGPASSWORD or in the address.');
+      if (ctx.ask === undefined || asked === 3)
+        throw new WrongPassword(
+          error.message,
+          'Check the user, and give its password in PGPASSWORD or in the address.',
+        );
+      const question = `${asked === 0 ? '' : 'The login failed. '}Password of ${user} at ${host}: `;
+      return logIn(setPassword(given, await ctx.ask(question, { isSecret: true })), asked + 1);
     });
+  const { url: login, rows } = await logIn(
+    setPassword(given, password ?? ctx.childEnv['PGPASSWORD']?.replace(/[\r\n]+$/, '') ?? ''),
+  );
 
+  const server = `${host}:${port}`;
   const found: Inspected[] = [];
   const unreadable: string[] = [];
-  for (const [listed, major, inUse] of rows) {
+  for (const [listed, major, inUse, started] of rows) {
     const name = String(listed);
     const url = login.replace(/\/[^/?]*(?=\?|$)/, () => `/${encodeURIComponent(name)}`);
     const isWanted = database === 'postgres' || name === database;
     const recognized = await withSession(url, async (session) => {
       await beginReadOnlySnapshotTransaction(session);
       return recognizeDatabase(await createFactsQuerier(session)(canton.positions.queries));
-    }).catch((error: unknown) => {
+    }).catch(async (error: unknown) => {
+      if (error instanceof DatabaseNotReadable && name === database) await assertReadable(ctx, url, via, Number(major));
       if (!(error instanceof LedgerholdError) || name === database || ctx.signal.aborted) throw error;
-      unreadable.push(name);
+      if (name !== 'postgres') unreadable.push(name);
       ctx.report({ type: 'detail', message: error.message });
     });
-    const key = `${host}:${port}/${name}`;
+    const key = `${started} ${name}`;
     if (recognized)
-      found.push({ ...recognized, name, url, key, major: Number(major), isWanted, isInUse: inUse === 't' });
+      found.push({ ...recognized, name, url, key, server, major: Number(major), isWanted, isInUse: inUse === 't' });
   }
   if (unreadable.length > 0) {
     const message = `Databases that ${user} cannot read will not be backed up: ${unreadable.join(', ')}.`;
@@ -137,7 +197,7 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   }
   if (found.some(({ isWanted }) => isWanted)) return found;
   throw new NodeNotFound(
-    `${database === 'postgres' ? 'the server' : `the database ${database}`} at ${host}:${port} has no data of a Canton or Splice node that ${user} can read`,
+    `${database === 'postgres' ? 'the server' : `the database ${database}`} at ${server} has no data of a Canton or Splice node that ${user} can read`,
     found.length === 0
       ? 'Give the address and user from the node’s own storage settings. A new node must have started once.'
       : `Name one of these, or no database for all: ${found.map(({ name }) => name).join(', ')}.`,

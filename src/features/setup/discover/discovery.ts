@@ -37,6 +37,8 @@ export interface Discovery {
   readonly found: readonly { readonly node: string; readonly title: string; readonly parts: string[] }[];
   /** The major versions of the databases' servers. */
   readonly postgresVersions: readonly number[];
+  /** The folders of the databases' sockets. */
+  readonly sockets?: readonly string[];
 }
 
 /** Adds a secret to `files`, and returns the config's reference to it. */
